@@ -42,7 +42,7 @@ import type {
   UpgradeStoreReply,
   VacateReply,
   VacateRequest,
-} from "../core/wire/messages.ts";
+} from "../core/wire/generated/messages.ts";
 import {
   type BackupReply,
   type BackupRequest,
@@ -51,7 +51,7 @@ import {
   type UsageReply,
   type UsageRequest,
   type Version,
-} from "../core/wire/messages.ts";
+} from "../core/wire/generated/messages.ts";
 import { accounts } from "./admin/accounts.ts";
 import { auditEntries, auditSender, type CheckedLog, checkedLogs, type OnMissing } from "./admin/audit.ts";
 import { bucketNames } from "./admin/bucket-names.ts";

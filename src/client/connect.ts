@@ -17,7 +17,7 @@ import { parseAddresses } from "../core/base/units.ts";
 import { VERSION } from "../core/base/version.ts";
 import { STORE_LEVEL } from "../core/cluster/levels/store-level.ts";
 import type { Credentials, LocalChunkFiles, ReadResident, Runtime } from "../core/ports.ts";
-import { SecurityMode } from "../core/wire/messages.ts";
+import { SecurityMode } from "../core/wire/generated/messages.ts";
 import { type Assembly, assemble, type Connections } from "./assemble.ts";
 import { HeapFriendlyBulkClient } from "./chunks/heap-friendly-bulk.ts";
 import type { Client } from "./client.ts";
@@ -27,7 +27,7 @@ import { defaultCacheDir, FileMapCache } from "./cluster/map-cache-files.ts";
 import { findPinnedCluster } from "./cluster/own-cluster.ts";
 import type { ConnectOptions } from "./types.ts";
 
-export type { Finding } from "../core/wire/messages.ts";
+export type { Finding } from "../core/wire/generated/messages.ts";
 export type { NodeRepair, NodeScrub } from "./admin/maintenance.ts";
 export { Client } from "./client.ts";
 

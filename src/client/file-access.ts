@@ -3,7 +3,7 @@
  * DataNodes directly, and the client of the gRPC service Files sends every request to one server.
  */
 import { assert } from "../core/base/errors.ts";
-import type { FilesCluster, Kind } from "../core/wire/messages.ts";
+import type { FilesCluster, Kind } from "../core/wire/generated/messages.ts";
 import type { Client } from "./client.ts";
 import type { NodeEntry } from "./files/node-copies.ts";
 import type {

@@ -1,5 +1,5 @@
 /** What the S3 gateway needs of a client besides types.ts. These types are not part of the npm package. */
-import type { SetLeftOut, Version } from "../core/wire/messages.ts";
+import type { SetLeftOut, Version } from "../core/wire/generated/messages.ts";
 import type {
   ChangeOptions,
   CopyOptions,

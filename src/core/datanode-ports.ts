@@ -6,7 +6,7 @@ import type { Inodes } from "./base/inodes.ts";
 import type { AllocateBytes } from "./base/memory/buffer-pool.ts";
 import type { Histogram } from "./base/metrics/histogram.ts";
 import type { ChunkBody, SealedBlob } from "./ports.ts";
-import type { Ballot, ClusterMap, FileSystemUse, HeardDisk, Run, Stripe } from "./wire/messages.ts";
+import type { Ballot, ClusterMap, FileSystemUse, HeardDisk, Run, Stripe } from "./wire/generated/messages.ts";
 import type { OwnedChunk } from "./wire/owned-chunk.ts";
 import type { ShardName } from "./wire/stripe.ts";
 

@@ -19,7 +19,7 @@ import type {
   Request,
   RequestBody,
   Stripe,
-} from "./wire/messages.ts";
+} from "./wire/generated/messages.ts";
 
 // ----------------------------------------------------------------------------------------- time, chance, words
 

@@ -14,7 +14,7 @@ import type {
   NamePage,
   NamesRequest,
   StoredVote,
-} from "./wire/messages.ts";
+} from "./wire/generated/messages.ts";
 
 /** An incarnation of a disk, and the highest commit count that it has reported. */
 export type HeardCommits = Pick<HeardDisk, "run" | "commits">;

@@ -15,7 +15,7 @@ import { QUIET_OPERATIONS_PER_SEC } from "../core/limits.ts";
 import type { BulkClient, DiskWitness, LamportCounter, Runtime, SessionDialer } from "../core/ports.ts";
 import { BallotCounter } from "../core/register/counter.ts";
 import { LeapBudget } from "../core/register/leap-budget.ts";
-import type { ClusterMap, Hello, JoinRequest, Launch } from "../core/wire/messages.ts";
+import type { ClusterMap, Hello, JoinRequest, Launch } from "../core/wire/generated/messages.ts";
 import { Workers } from "../core/workers/workers.ts";
 import { BlockReads } from "./chunks/block-reads.ts";
 import { ChunkBuffers } from "./chunks/chunk-buffers.ts";

@@ -30,7 +30,6 @@ import type { Caller } from "../core/ports.ts";
 import { NS_PER_MS } from "../core/register/attributes.ts";
 import { headerBytes, isSealed, SEALED, sealBytes } from "../core/register/sealed.ts";
 import { validateExtents } from "../core/wire/extents.ts";
-import { operationsNamed } from "../core/wire/head-summary.ts";
 import {
   type Accept,
   type Claim,
@@ -52,7 +51,8 @@ import {
   type Take,
   type Version,
   type VouchParity,
-} from "../core/wire/messages.ts";
+} from "../core/wire/generated/messages.ts";
+import { operationsNamed } from "../core/wire/head-summary.ts";
 import { digestOfTicket, isShardName, isValidStripe } from "../core/wire/stripe.ts";
 
 /** The mark of a left-out object holds the ID and the time of a version. */

@@ -37,7 +37,7 @@ import type {
   Request,
   ScrubReport,
   ScrubRequest,
-} from "../core/wire/messages.ts";
+} from "../core/wire/generated/messages.ts";
 import type { Workers } from "../core/workers/workers.ts";
 import { type AssembledDataNode, assemble, type DataNodeParts } from "./assemble.ts";
 import { checkFollow, checkReinstate } from "./check-request.ts";

@@ -15,7 +15,14 @@ import { CEILING_STEP, FREE_BYTES_MIN, OPERATION_BUDGET_MS } from "../core/limit
 import type { Caller, Clock, Runtime, Step, Tracer } from "../core/ports.ts";
 import type { BallotCounter } from "../core/register/counter.ts";
 import { failureAnswer } from "../core/wire/failure.ts";
-import { type Accept, type HeardDisk, type Prepare, type Request, type RequestBody, Want } from "../core/wire/messages.ts";
+import {
+  type Accept,
+  type HeardDisk,
+  type Prepare,
+  type Request,
+  type RequestBody,
+  Want,
+} from "../core/wire/generated/messages.ts";
 import {
   checkAccept,
   checkChunkId,

@@ -8,7 +8,7 @@ import { ADAPTIVE } from "../core/cluster/quorum/quorum-spec.ts";
 import type { ChunkFiles, NodeStore } from "../core/datanode-ports.ts";
 import { FREE_BYTES_MIN, LOW_SPACE_BYTES, QUIET_OPERATIONS_PER_SEC, REUSABLE_BYTES_MIN } from "../core/limits.ts";
 import type { Runtime, SessionState } from "../core/ports.ts";
-import type { FileSystemUse } from "../core/wire/messages.ts";
+import type { FileSystemUse } from "../core/wire/generated/messages.ts";
 import type { Worker } from "../core/workers/worker.ts";
 import type { Workers } from "../core/workers/workers.ts";
 import type { ChunkStore } from "./chunks/chunk-store.ts";

@@ -6,7 +6,7 @@ import type { Path } from "../core/base/ids.ts";
 import { checkedName } from "../core/base/register-name.ts";
 import { REPAIR_PATHS_MAX } from "../core/limits.ts";
 import type { Handlers, Runtime } from "../core/ports.ts";
-import type { Finding, RepairReply, RepairRequest, ScrubReport, ScrubRequest } from "../core/wire/messages.ts";
+import type { Finding, RepairReply, RepairRequest, ScrubReport, ScrubRequest } from "../core/wire/generated/messages.ts";
 import type { ChunkStore } from "./chunks/chunk-store.ts";
 import type { CopyFaults } from "./health/copy-faults.ts";
 import type { Repairs } from "./repair/repairs.ts";

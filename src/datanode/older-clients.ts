@@ -10,7 +10,7 @@ import type { Caller } from "../core/ports.ts";
 import { isSealed, SEALED } from "../core/register/sealed.ts";
 import { headCodec } from "../core/wire/codec.ts";
 import { failureAnswer } from "../core/wire/failure.ts";
-import type { Request } from "../core/wire/messages.ts";
+import type { Request } from "../core/wire/generated/messages.ts";
 import type { Reply } from "./replica/commit-batch.ts";
 
 /** Returns `reply`, or for an older client a function that replaces a head with a sealed version by a refusal. */

@@ -15,7 +15,7 @@ import { validateLineage } from "../core/cluster/map/lineage.ts";
 import { isNewerMap } from "../core/cluster/map/map.ts";
 import { START_AS_NEW } from "../core/cluster/new-directory.ts";
 import type { Runtime } from "../core/ports.ts";
-import type { ClusterMap } from "../core/wire/messages.ts";
+import type { ClusterMap } from "../core/wire/generated/messages.ts";
 import { followedIncarnation } from "./membership/adopted-map.ts";
 import { enroll } from "./membership/enrollment.ts";
 import { retryUntilAnswered, SuperNodes } from "./membership/supernodes.ts";

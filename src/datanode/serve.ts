@@ -39,7 +39,7 @@ import { withClusterTime } from "../core/cluster/time/running-time.ts";
 import type { NodeStore } from "../core/datanode-ports.ts";
 import { DATANODE_RESERVE_BYTES, DRAIN_MS } from "../core/limits.ts";
 import type { Runtime } from "../core/ports.ts";
-import type { ClusterMap, JoinRequest, Launch } from "../core/wire/messages.ts";
+import type { ClusterMap, JoinRequest, Launch } from "../core/wire/generated/messages.ts";
 import { DataNode } from "./datanode.ts";
 import { followedIncarnation, generationOf } from "./membership/adopted-map.ts";
 import { withOperatorAdvice } from "./membership/enrollment.ts";

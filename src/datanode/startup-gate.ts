@@ -14,7 +14,7 @@ import { QdfsError } from "../core/base/errors.ts";
 import { HeapCollector } from "../core/base/memory/heap-collector.ts";
 import type { BulkHandler, Caller, DiskWitness, Handlers, LamportCounter, Runtime, SessionHandler } from "../core/ports.ts";
 import { type AnswerOf, DATANODE_CALLS, forEachCall, type RequestOf } from "../core/wire/calls.ts";
-import { type PurgeReply, type PurgeRequest, PurgeStep } from "../core/wire/messages.ts";
+import { type PurgeReply, type PurgeRequest, PurgeStep } from "../core/wire/generated/messages.ts";
 import type { DataNode } from "./datanode.ts";
 
 /** The calls that are passed to the DataNode. Audit calls are answered here, because the log exists before the node does. */

@@ -10,7 +10,7 @@ import { nodeOf } from "../core/cluster/map/map.ts";
 import type { NodeStore } from "../core/datanode-ports.ts";
 import { PROBE_MS } from "../core/limits.ts";
 import type { Runtime } from "../core/ports.ts";
-import type { JoinRequest } from "../core/wire/messages.ts";
+import type { JoinRequest } from "../core/wire/generated/messages.ts";
 import type { Workers } from "../core/workers/workers.ts";
 import type { Alarms } from "./health/alarms.ts";
 import type { ClockCheck } from "./health/clock-check.ts";

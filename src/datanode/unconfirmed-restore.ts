@@ -6,7 +6,7 @@
 import { formatSnapshotTime } from "../core/cluster/map/snapshot.ts";
 import type { NodeStore } from "../core/datanode-ports.ts";
 import { readableHead } from "../core/wire/codec.ts";
-import type { ConfirmRestoreReply } from "../core/wire/messages.ts";
+import type { ConfirmRestoreReply } from "../core/wire/generated/messages.ts";
 import type { Alarms } from "./health/alarms.ts";
 import type { Replica } from "./replica/replica.ts";
 

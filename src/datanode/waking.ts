@@ -3,7 +3,7 @@
 import type { Rest } from "../core/base/concurrency/rest.ts";
 import { isCachedAsSettings, isInternalName, isWebhook } from "../core/base/register-name.ts";
 import type { Caller } from "../core/ports.ts";
-import type { Request } from "../core/wire/messages.ts";
+import type { Request } from "../core/wire/generated/messages.ts";
 
 /**
  * A client's read of a file is a use, and so is every change except for the renewal of a webhook's lease. Gateways also read

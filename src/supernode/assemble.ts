@@ -13,7 +13,7 @@ import type { ReportedTime } from "../core/cluster/time/reported-time.ts";
 import { PROBE_MS } from "../core/limits.ts";
 import type { ControlDialer, Credentials, LamportCounter, Runtime, SessionDialer } from "../core/ports.ts";
 import type { CatalogueStore, MapStore } from "../core/supernode-ports.ts";
-import type { ClusterMap, HeartbeatRequest } from "../core/wire/messages.ts";
+import type { ClusterMap, HeartbeatRequest } from "../core/wire/generated/messages.ts";
 import { Workers } from "../core/workers/workers.ts";
 import { assembleCatalogue } from "./catalogue/assemble.ts";
 import type { ClusterKeyHolder } from "./membership/accounts.ts";

@@ -7,7 +7,7 @@ import type { Gatekeeper } from "../core/access/gatekeeper.ts";
 import { codeOf, messageOf, QdfsError } from "../core/base/errors.ts";
 import type { Caller } from "../core/ports.ts";
 import { type AnswerOf, type CallName, codecsOf, methodOf, type RequestOf } from "../core/wire/calls.ts";
-import type { ForwardReply, ForwardRequest } from "../core/wire/messages.ts";
+import type { ForwardReply, ForwardRequest } from "../core/wire/generated/messages.ts";
 
 export type ForwardGate = Pick<Gatekeeper, "authenticateCaller">;
 

@@ -16,7 +16,7 @@ import { isId } from "../core/cluster/map/lineage.ts";
 import { STILL_STARTING } from "../core/cluster/map/supernodes.ts";
 import type { Caller, Handlers, Log } from "../core/ports.ts";
 import { type AnswerOf, forEachCall, type RequestOf, SUPERNODE_CALLS, type SuperNodeCall } from "../core/wire/calls.ts";
-import type { ClusterMap, ForwardReply, ForwardRequest, Launch, ListReply } from "../core/wire/messages.ts";
+import type { ClusterMap, ForwardReply, ForwardRequest, Launch, ListReply } from "../core/wire/generated/messages.ts";
 import { answerForwarded, type ForwardGate, forwardCall } from "./forwarding.ts";
 import type { LastSeenAccounts } from "./membership/last-seen.ts";
 import type { GatewayPorts } from "./monitoring/gateway-ports.ts";

@@ -8,7 +8,7 @@ import type { NodeNumber } from "../core/base/ids.ts";
 import { isUntouched } from "../core/cluster/map/snapshot.ts";
 import { upIn } from "../core/cluster/map/up-nodes.ts";
 import type { Caller } from "../core/ports.ts";
-import type { ClusterMap, HeartbeatReply, HeartbeatRequest, JoinReply, JoinRequest } from "../core/wire/messages.ts";
+import type { ClusterMap, HeartbeatReply, HeartbeatRequest, JoinReply, JoinRequest } from "../core/wire/generated/messages.ts";
 import { Workers } from "../core/workers/workers.ts";
 import type { AssembledSuperNode, SuperNodeParts } from "./assemble.ts";
 import { Accounts, enrolledAs } from "./membership/accounts.ts";

@@ -6,8 +6,8 @@ import { asReported } from "../core/cluster/health/health.ts";
 import { isLeaderless, superNodeName } from "../core/cluster/map/supernodes.ts";
 import { tombstoneGraceMs } from "../core/cluster/retention/retention.ts";
 import { failuresTolerated, PARTITION_STATES, partitionStates } from "../core/register/redundancy.ts";
-import type { AdaptiveStatus, NodeStatus, StatusReply } from "../core/wire/messages.ts";
-import { type ClusterMap, NodeState } from "../core/wire/messages.ts";
+import type { AdaptiveStatus, NodeStatus, StatusReply } from "../core/wire/generated/messages.ts";
+import { type ClusterMap, NodeState } from "../core/wire/generated/messages.ts";
 import { storageGauges } from "./monitoring/storage-metrics.ts";
 
 /**

@@ -5,7 +5,7 @@ import { isLoopback, parseAddress } from "../core/base/units.ts";
 import { candidatesFor, hostOf, isWildcard } from "../core/cluster/map/hosts.ts";
 import { NO_ADDRESS } from "../core/cluster/map/map.ts";
 import type { OwnHosts, Runtime } from "../core/ports.ts";
-import type { ClusterMap } from "../core/wire/messages.ts";
+import type { ClusterMap } from "../core/wire/generated/messages.ts";
 
 const NETWORK_POLL_MS = 500;
 

@@ -6,7 +6,7 @@ import { andList } from "../core/base/text.ts";
 import { ADDING_GUIDE } from "../core/cluster/capacity/adding-guide.ts";
 import { formatSnapshotTime, isUntouched } from "../core/cluster/map/snapshot.ts";
 import type { Log } from "../core/ports.ts";
-import type { ClusterMap } from "../core/wire/messages.ts";
+import type { ClusterMap } from "../core/wire/generated/messages.ts";
 
 export class SnapshotAge {
   readonly #log: Log;

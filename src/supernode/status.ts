@@ -25,8 +25,8 @@ import type {
   Rebalance,
   StatusReply,
   StatusRequest,
-} from "../core/wire/messages.ts";
-import { type Node, NodeState, type WorkerReport } from "../core/wire/messages.ts";
+} from "../core/wire/generated/messages.ts";
+import { type Node, NodeState, type WorkerReport } from "../core/wire/generated/messages.ts";
 import type { NodeReachability, UnreachedLog } from "./catalogue/log-follower.ts";
 import { sumOfGarbage } from "./catalogue/reclaimable.ts";
 import type { NodeLiveness } from "./membership/node-liveness.ts";

@@ -74,7 +74,7 @@ import type {
   WatchReply,
   WatchRequest,
   WorkerReport,
-} from "../core/wire/messages.ts";
+} from "../core/wire/generated/messages.ts";
 import { workerMetrics } from "../core/workers/workers.ts";
 import { type AssembledSuperNode, assemble, type SuperNodeParts } from "./assemble.ts";
 import { FOLLOWS_COPY } from "./catalogue/log-follower.ts";

@@ -3,7 +3,7 @@
 import { QdfsError } from "../core/base/errors.ts";
 import { BoundedCache } from "../core/base/memory/bounded-cache.ts";
 import { isTicketOf } from "../core/cluster/ticket.ts";
-import type { ClusterMap } from "../core/wire/messages.ts";
+import type { ClusterMap } from "../core/wire/generated/messages.ts";
 
 /** The size of the ticket cache. At least the last 10,000 tickets are kept. */
 const TICKETS_MAX = 20_000;

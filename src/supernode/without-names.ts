@@ -6,7 +6,7 @@ import { covers } from "../core/access/table.ts";
 import { nodeName } from "../core/base/ids.ts";
 import { type AlarmKind, formatAlarm } from "../core/cluster/health/alarm.ts";
 import type { Grant } from "../core/ports.ts";
-import type { NodeStatus, StatusReply, WorkerReport } from "../core/wire/messages.ts";
+import type { NodeStatus, StatusReply, WorkerReport } from "../core/wire/generated/messages.ts";
 
 /** The kinds of alarm whose text describes only the DataNode, and never names a file or chunk. */
 const NAMELESS: readonly string[] = [

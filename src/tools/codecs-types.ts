@@ -22,7 +22,7 @@ export function typeSource(root: protobuf.Root): string {
   const types = messageTypes(root);
   const ids = new Set(types.flatMap(({ fieldsArray }) => fieldsArray.flatMap((field) => idOf(field)?.match(/^\w+/) ?? [])));
   return [
-    `${formatComment(HEADER)}import type { ${[...ids].sort().join(", ")} } from ${JSON.stringify("../base/ids.ts")};\n`,
+    `${formatComment(HEADER)}import type { ${[...ids].sort().join(", ")} } from ${JSON.stringify("../../base/ids.ts")};\n`,
     ...definitions(root).flatMap((definition) => {
       if (definition instanceof protobuf.Enum) return formatEnum(definition);
       return definition instanceof protobuf.Type ? formatMessage(definition) : [];

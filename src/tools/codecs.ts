@@ -15,7 +15,7 @@ const IMPORTS = Object.entries({
   "../as-received.ts": "asReceived",
   "../direct-writer.ts": "type DirectWriter",
   "../interned.ts": "interned, type MessageType",
-  "../messages.ts": "type MessageName, type Messages",
+  "./messages.ts": "type MessageName, type Messages",
   "../strict-reader.ts": "MayBeInPieces, NO_BYTES, type StrictReader",
 }).map(([file, names]) => `import { ${names} } from ${JSON.stringify(file)};\n`);
 
@@ -27,7 +27,7 @@ const DEFAULTS: Readonly<Record<string, string>> = { string: '""', bytes: "NO_BY
 /** The text of each generated file, by its path in the repository. */
 export function generate(protos: protobuf.Root): Readonly<Record<string, string>> {
   return {
-    "src/core/wire/messages.ts": NOTICE + typeSource(protos),
+    "src/core/wire/generated/messages.ts": NOTICE + typeSource(protos),
     "src/core/wire/generated/codecs.ts": NOTICE + codecSource(messageTypes(protos)),
     "src/core/wire/generated/rpcs.ts": NOTICE + rpcSource(protos),
   };

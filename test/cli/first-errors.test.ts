@@ -5,7 +5,7 @@ import { withAdvice } from "../../src/cli/locations/advice.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { NO_ADDRESS } from "../../src/core/cluster/map/map.ts";
 import { addressLegend, parseNodeSelector } from "../../src/core/cluster/membership/node-names.ts";
-import type { ClusterMap, Node } from "../../src/core/wire/messages.ts";
+import type { ClusterMap, Node } from "../../src/core/wire/generated/messages.ts";
 import { testMap } from "../client/fakes.ts";
 import { runCli } from "./run-cli.ts";
 

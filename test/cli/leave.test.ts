@@ -6,8 +6,8 @@ import { progressPrinter, waitFor } from "../../src/cli/administration/wait.ts";
 import { Output } from "../../src/cli/output/output.ts";
 import { drained, quorumInForce, replaced, restored, stored, untilReached } from "../../src/client/admin/goals.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
-import type { StatusReply } from "../../src/core/wire/messages.ts";
-import { Standing } from "../../src/core/wire/messages.ts";
+import type { StatusReply } from "../../src/core/wire/generated/messages.ts";
+import { Standing } from "../../src/core/wire/generated/messages.ts";
 import { observationsOf } from "../core/doctor/fakes.ts";
 
 /** dn-4 is being drained. */

@@ -4,7 +4,7 @@ import { QdfsError } from "../../src/core/base/errors.ts";
 import { FORMAT_LEVEL } from "../../src/core/cluster/levels/format-level.ts";
 import { PATH_BYTES_MAX, RETRY_BASE_MS } from "../../src/core/limits.ts";
 import { ABSENT } from "../../src/core/register/ballot.ts";
-import { NodeState } from "../../src/core/wire/messages.ts";
+import { NodeState } from "../../src/core/wire/generated/messages.ts";
 import { codeFrom } from "../support/refusal.ts";
 import {
   HELD_ABSENT,

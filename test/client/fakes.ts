@@ -35,7 +35,7 @@ import type {
   RequestBody,
   Stripe,
   Version,
-} from "../../src/core/wire/messages.ts";
+} from "../../src/core/wire/generated/messages.ts";
 import type { MapDisk } from "../../src/datanode/membership/adopted-map.ts";
 
 // Otherwise virtual time would pass while the first hasher compiles, and more of it on a slower machine.

@@ -12,7 +12,7 @@ import { checkedMap } from "../../src/core/cluster/levels/check-map.ts";
 import { FORMAT_LEVEL } from "../../src/core/cluster/levels/format-level.ts";
 import { HEDGE_MS } from "../../src/core/limits.ts";
 import { HeardCounter } from "../../src/core/register/heard-counter.ts";
-import type { ClusterMap } from "../../src/core/wire/messages.ts";
+import type { ClusterMap } from "../../src/core/wire/generated/messages.ts";
 import { codeFrom } from "../support/refusal.ts";
 import { temporaryDirs } from "../support/temporary-dirs.ts";
 import { testCluster, testMap, testNode } from "./fakes.ts";

@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { partitionsOf } from "../../src/core/cluster/membership/leave.ts";
 import { LEFT_PARTITION_MS } from "../../src/core/limits.ts";
-import { LeaveStep } from "../../src/core/wire/messages.ts";
+import { LeaveStep } from "../../src/core/wire/generated/messages.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 import { LONG } from "../support/long.ts";
 import { someBytes } from "./fakes.ts";

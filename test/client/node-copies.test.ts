@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { QUORUM_TIMEOUT_MS } from "../../src/core/limits.ts";
-import type { ListEntry, Version } from "../../src/core/wire/messages.ts";
+import type { ListEntry, Version } from "../../src/core/wire/generated/messages.ts";
 import {
   HELD_ABSENT,
   held,

@@ -5,7 +5,7 @@ import { nodesFor } from "../../src/cli/flags/node-flag.ts";
 import { replaceNodes } from "../../src/client/admin/replace.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { NO_ADDRESS } from "../../src/core/cluster/map/map.ts";
-import { Standing } from "../../src/core/wire/messages.ts";
+import { Standing } from "../../src/core/wire/generated/messages.ts";
 
 const REPLACED = [1, 2].map((number) => ({ number, grpc: NO_ADDRESS, vacated: `node${number}:7101` }));
 

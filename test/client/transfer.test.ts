@@ -6,7 +6,7 @@ import { QdfsError } from "../../src/core/base/errors.ts";
 import { partitionOf } from "../../src/core/cluster/map/map.ts";
 import { encodeStripe } from "../../src/core/erasure/encode-stripe.ts";
 import { CHUNK_BYTES_DEFAULT, CHUNK_BYTES_MAX, CHUNKS_IN_FLIGHT, CHUNKS_MAX, PARTS_MAX } from "../../src/core/limits.ts";
-import type { ClusterMap, Version } from "../../src/core/wire/messages.ts";
+import type { ClusterMap, Version } from "../../src/core/wire/generated/messages.ts";
 import { shardName } from "../../src/core/wire/stripe.ts";
 import {
   collect,

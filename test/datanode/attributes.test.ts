@@ -4,7 +4,7 @@ import { bucketName } from "../../src/core/base/register-name.ts";
 import { LOCK } from "../../src/core/cluster/retention/locks.ts";
 import { METADATA_BYTES_MAX } from "../../src/core/limits.ts";
 import { absentHead } from "../../src/core/register/head.ts";
-import { Kind } from "../../src/core/wire/messages.ts";
+import { Kind } from "../../src/core/wire/generated/messages.ts";
 import { checkMutate } from "../../src/datanode/check-request.ts";
 import { refusalOf } from "../support/refusal.ts";
 import { ending, movingCluster } from "./rename-faults.ts";

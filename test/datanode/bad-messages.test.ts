@@ -5,7 +5,7 @@ import { configurationOf, partitionOf, replicasOf } from "../../src/core/cluster
 import { CEILING_STEP, CHUNKS_MAX, DATE_MS_MAX } from "../../src/core/limits.ts";
 import type { Grant } from "../../src/core/ports.ts";
 import { batchCodec, headCodec } from "../../src/core/wire/codec.ts";
-import type { AnswerBody, RequestBody } from "../../src/core/wire/messages.ts";
+import type { AnswerBody, RequestBody } from "../../src/core/wire/generated/messages.ts";
 import { ANYONE, testVersion } from "../client/fakes.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 

@@ -6,7 +6,7 @@ import { partitionOf } from "../../src/core/cluster/map/map.ts";
 import { HEDGE_MS } from "../../src/core/limits.ts";
 import { WINDOW_OPERATIONS } from "../../src/core/register/decide.ts";
 import { headCodec } from "../../src/core/wire/codec.ts";
-import type { AnswerBody } from "../../src/core/wire/messages.ts";
+import type { AnswerBody } from "../../src/core/wire/generated/messages.ts";
 import { ANYONE } from "../client/fakes.ts";
 import { LONG } from "../support/long.ts";
 import { codeFrom } from "../support/refusal.ts";

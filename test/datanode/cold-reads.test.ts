@@ -1,7 +1,7 @@
 /** A read that waits for its prefetch must look to the protocol like a read that the network has delayed. */
 import { expect, test } from "bun:test";
 import { partitionOf } from "../../src/core/cluster/map/map.ts";
-import { Want } from "../../src/core/wire/messages.ts";
+import { Want } from "../../src/core/wire/generated/messages.ts";
 import { signed } from "../../src/verify/sim/signed-maps.ts";
 import { ANYONE } from "../client/fakes.ts";
 import { MemoryCluster } from "./memory-cluster.ts";

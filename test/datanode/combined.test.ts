@@ -4,7 +4,7 @@ import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { configurationOf, partitionOf } from "../../src/core/cluster/map/map.ts";
 import { WINDOW_OPERATIONS } from "../../src/core/register/decide.ts";
 import { headCodec } from "../../src/core/wire/codec.ts";
-import type { AnswerBody, Mutate, OperationId } from "../../src/core/wire/messages.ts";
+import type { AnswerBody, Mutate, OperationId } from "../../src/core/wire/generated/messages.ts";
 import { HOUSEKEEPING_MS } from "../../src/datanode/housekeeping.ts";
 import { ANYONE, testVersion } from "../client/fakes.ts";
 import { MemoryCluster } from "./memory-cluster.ts";

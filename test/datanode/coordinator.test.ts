@@ -5,7 +5,7 @@ import { QdfsError } from "../../src/core/base/errors.ts";
 import { bucketName } from "../../src/core/base/register-name.ts";
 import { FILE_QUEUE_MAX, HEAD_BYTES_MAX, QUORUM_TIMEOUT_MS } from "../../src/core/limits.ts";
 import { headCodec } from "../../src/core/wire/codec.ts";
-import type { Copy, Head, Mutate, Version } from "../../src/core/wire/messages.ts";
+import type { Copy, Head, Mutate, Version } from "../../src/core/wire/generated/messages.ts";
 import { Attempt } from "../../src/datanode/coordinator/attempt.ts";
 import { ContentSource } from "../../src/datanode/coordinator/content-source.ts";
 import { Coordinator } from "../../src/datanode/coordinator/coordinator.ts";

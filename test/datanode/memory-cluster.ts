@@ -8,7 +8,7 @@ import type { Client } from "../../src/client/client.ts";
 import type { CacheGroup } from "../../src/client/cluster/cache-group.ts";
 import { CLOCK_CHECK_MS, HEARTBEAT_MS, PROBE_MS } from "../../src/core/limits.ts";
 import type { ChunkCache } from "../../src/core/ports.ts";
-import type { Accept, ClusterMap } from "../../src/core/wire/messages.ts";
+import type { Accept, ClusterMap } from "../../src/core/wire/generated/messages.ts";
 import type { DataNode } from "../../src/datanode/datanode.ts";
 import type { SuperNode } from "../../src/supernode/supernode.ts";
 import { type DataHost, SimCluster } from "../../src/verify/sim/cluster.ts";

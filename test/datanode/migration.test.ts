@@ -4,7 +4,7 @@ import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../../src/core/cluster/map/map.ts";
 import { partitionsOf } from "../../src/core/cluster/membership/leave.ts";
 import { LEFT_PARTITION_MS } from "../../src/core/limits.ts";
-import { LeaveStep } from "../../src/core/wire/messages.ts";
+import { LeaveStep } from "../../src/core/wire/generated/messages.ts";
 import { Backfill } from "../../src/datanode/migration/backfill.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import type { Client } from "../../src/client/client.ts";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { configurationOf, partitionOf } from "../../src/core/cluster/map/map.ts";
-import type { AnswerBody } from "../../src/core/wire/messages.ts";
+import type { AnswerBody } from "../../src/core/wire/generated/messages.ts";
 import { ROUND_INTERVAL_MS_MAX } from "../../src/datanode/garbage/scheduling.ts";
 import { ANYONE } from "../client/fakes.ts";
 import { LONG } from "../support/long.ts";

@@ -3,7 +3,7 @@ import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { type ErrorCode, QdfsError } from "../../src/core/base/errors.ts";
 import { quantileOf, totalOf } from "../../src/core/base/metrics/histogram.ts";
 import { failureAnswer } from "../../src/core/wire/failure.ts";
-import { type RequestBody, Want } from "../../src/core/wire/messages.ts";
+import { type RequestBody, Want } from "../../src/core/wire/generated/messages.ts";
 import { OperationMeter } from "../../src/datanode/health/operation-meter.ts";
 
 const caller = { address: "10.0.0.5", node: 0 };

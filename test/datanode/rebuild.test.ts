@@ -7,7 +7,7 @@ import { sleep } from "../../src/core/base/concurrency/sleep.ts";
 import { setProcessMemory } from "../../src/core/base/memory/memory-budget.ts";
 import { isRebuild } from "../../src/core/cluster/map/rebuild.ts";
 import { MIB } from "../../src/core/limits.ts";
-import { LeaveStep, NodeState, Standing } from "../../src/core/wire/messages.ts";
+import { LeaveStep, NodeState, Standing } from "../../src/core/wire/generated/messages.ts";
 import { Workers } from "../../src/core/workers/workers.ts";
 import { MigrationThrottle } from "../../src/datanode/migration/migration-throttle.ts";
 import { PartitionMigration } from "../../src/datanode/migration/partition-migration.ts";

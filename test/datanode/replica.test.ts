@@ -8,7 +8,7 @@ import { decide } from "../../src/core/register/decide.ts";
 import { absentHead } from "../../src/core/register/head.ts";
 import { LeapBudget } from "../../src/core/register/leap-budget.ts";
 import { headCodec } from "../../src/core/wire/codec.ts";
-import { type AnswerBody, type Ballot, type RequestBody, Want } from "../../src/core/wire/messages.ts";
+import { type AnswerBody, type Ballot, type RequestBody, Want } from "../../src/core/wire/generated/messages.ts";
 import { REPLICA_QUEUE_BYTES_MAX } from "../../src/datanode/replica/commit-queue.ts";
 import { Replica } from "../../src/datanode/replica/replica.ts";
 import { NODE_MAP } from "../adapters/conformance/node-writes.ts";

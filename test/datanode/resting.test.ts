@@ -4,7 +4,7 @@ import { MemoryCatalogueStore } from "../../src/adapters/storage/memory/memory-s
 import { REST_AFTER_MS, REST_PERIOD_MS } from "../../src/core/base/concurrency/rest.ts";
 import { ignoreFailure } from "../../src/core/base/errors.ts";
 import { bucketName, webhookName } from "../../src/core/base/register-name.ts";
-import { NodeState } from "../../src/core/wire/messages.ts";
+import { NodeState } from "../../src/core/wire/generated/messages.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 const BYTE = Uint8Array.of(1);

@@ -1,6 +1,6 @@
 import { beforeAll, expect, test } from "bun:test";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
-import type { AnswerBody } from "../../src/core/wire/messages.ts";
+import type { AnswerBody } from "../../src/core/wire/generated/messages.ts";
 import { ANYONE } from "../client/fakes.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 

@@ -6,7 +6,7 @@ import { checksumOf, warmUpChecksums } from "../../src/core/base/checksum.ts";
 import type { ChunkId } from "../../src/core/base/ids.ts";
 import { configurationOf, partitionOf } from "../../src/core/cluster/map/map.ts";
 import { extentsOf } from "../../src/core/wire/extents.ts";
-import type { AnswerBody, Version } from "../../src/core/wire/messages.ts";
+import type { AnswerBody, Version } from "../../src/core/wire/generated/messages.ts";
 import { ROUND_INTERVAL_MS_MAX } from "../../src/datanode/garbage/scheduling.ts";
 import { ANYONE } from "../client/fakes.ts";
 import { LONG } from "../support/long.ts";

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { partitionOf } from "../../src/core/cluster/map/map.ts";
 import { LEFT_PARTITION_MS } from "../../src/core/limits.ts";
-import { LeaveStep } from "../../src/core/wire/messages.ts";
+import { LeaveStep } from "../../src/core/wire/generated/messages.ts";
 import { Workers } from "../../src/core/workers/workers.ts";
 import { UnownedDataSweep } from "../../src/datanode/migration/unowned-data-sweep.ts";
 import { NODE_MAP } from "../adapters/conformance/node-writes.ts";

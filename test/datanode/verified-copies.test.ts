@@ -5,7 +5,7 @@ import { untilSafeToWipe } from "../../src/client/admin/wipe-check.ts";
 import type { Client } from "../../src/client/client.ts";
 import { once } from "../../src/core/base/bytes.ts";
 import { checksumOf, warmUpChecksums } from "../../src/core/base/checksum.ts";
-import { LeaveStep } from "../../src/core/wire/messages.ts";
+import { LeaveStep } from "../../src/core/wire/generated/messages.ts";
 import { isShardName } from "../../src/core/wire/stripe.ts";
 import { Holders } from "../../src/datanode/chunks/shard-holders.ts";
 import { Backfill } from "../../src/datanode/migration/backfill.ts";

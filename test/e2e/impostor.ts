@@ -12,8 +12,8 @@ import type { SessionHandler } from "../../src/core/ports.ts";
 import { HeardCounter } from "../../src/core/register/heard-counter.ts";
 import { mapCodec } from "../../src/core/wire/codec.ts";
 import { failureAnswer } from "../../src/core/wire/failure.ts";
-import type { ClusterMap } from "../../src/core/wire/messages.ts";
-import { type Account, SecurityMode } from "../../src/core/wire/messages.ts";
+import type { ClusterMap } from "../../src/core/wire/generated/messages.ts";
+import { type Account, SecurityMode } from "../../src/core/wire/generated/messages.ts";
 import type { ServedDataNode } from "../../src/datanode/serve.ts";
 
 const runtime = realRuntime("quiet");

@@ -20,7 +20,7 @@ import { recoveredKey } from "../../src/core/access/recovery-key.ts";
 import { addressesIn, formatToken, tokenIn } from "../../src/core/access/token.ts";
 import { checksumOf } from "../../src/core/base/checksum.ts";
 import { mapCodec } from "../../src/core/wire/codec.ts";
-import { type Account, SecurityMode } from "../../src/core/wire/messages.ts";
+import { type Account, SecurityMode } from "../../src/core/wire/generated/messages.ts";
 import { newSuperNodeKeys } from "../../src/supernode/secure-start.ts";
 import { testMap } from "../client/fakes.ts";
 import { temporaryDirs } from "../support/temporary-dirs.ts";

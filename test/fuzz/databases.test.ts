@@ -11,7 +11,7 @@ import { SqliteCatalogueStore } from "../../src/adapters/storage/supernode/catal
 import { MAP_MIGRATIONS, SqliteMapStore } from "../../src/adapters/storage/supernode/map-store.ts";
 import { checkedMap } from "../../src/core/cluster/levels/check-map.ts";
 import { mapCodec } from "../../src/core/wire/codec.ts";
-import { ListKind } from "../../src/core/wire/messages.ts";
+import { ListKind } from "../../src/core/wire/generated/messages.ts";
 import { acceptOf, ballotOf, NODE_MAP, writes } from "../adapters/conformance/node-writes.ts";
 import { fileOf } from "../adapters/conformance/super-store.ts";
 import { temporaryDirs } from "../support/temporary-dirs.ts";

@@ -6,7 +6,7 @@ import { beforeAll, describe, expect } from "bun:test";
 import fc from "fast-check";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { headCodec } from "../../src/core/wire/codec.ts";
-import { type AnswerBody, type Held, Want } from "../../src/core/wire/messages.ts";
+import { type AnswerBody, type Held, Want } from "../../src/core/wire/generated/messages.ts";
 import { CATCH_UP_EVERY_MS } from "../../src/datanode/housekeeping.ts";
 import { ANYONE } from "../client/fakes.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";

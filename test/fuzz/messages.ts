@@ -9,7 +9,7 @@ import sessionText from "../../proto/qdfs/v1/session.proto" with { type: "text" 
 import { checksumOf } from "../../src/core/base/checksum.ts";
 import { PARTITIONS } from "../../src/core/limits.ts";
 import { headCodec } from "../../src/core/wire/codec.ts";
-import type { Ballot, ClusterMap, Head, Version } from "../../src/core/wire/messages.ts";
+import type { Ballot, ClusterMap, Head, Version } from "../../src/core/wire/generated/messages.ts";
 import { anyText, filePath } from "./texts.ts";
 
 /** The .proto files as anyone would load them: nothing is required, and nothing is checked. */

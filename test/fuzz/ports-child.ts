@@ -16,7 +16,7 @@ import { keyFromSeed } from "../../src/core/access/keys.ts";
 import { tokenIn } from "../../src/core/access/token.ts";
 import type { AccessRole } from "../../src/core/base/ids.ts";
 import { SCRUB_PERIOD_MS } from "../../src/core/limits.ts";
-import { SecurityMode } from "../../src/core/wire/messages.ts";
+import { SecurityMode } from "../../src/core/wire/generated/messages.ts";
 import { serveDataNode } from "../../src/datanode/serve.ts";
 import { openPageServer, serveConsole } from "../../src/frontends/console/serve.ts";
 import { serveSuperNode } from "../../src/supernode/serve.ts";

@@ -12,7 +12,7 @@ import { QdfsError } from "../../src/core/base/errors.ts";
 import { HeardCounter } from "../../src/core/register/heard-counter.ts";
 import { batchCodec } from "../../src/core/wire/codec.ts";
 import { errorOf } from "../../src/core/wire/failure.ts";
-import { type AnswerBody, type Batch, type RequestBody, Want } from "../../src/core/wire/messages.ts";
+import { type AnswerBody, type Batch, type RequestBody, Want } from "../../src/core/wire/generated/messages.ts";
 import { ANYONE, collect, testCluster } from "../client/fakes.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 import { fuzzing, outcomeOf, outcomeOfPromise } from "./fuzz.ts";

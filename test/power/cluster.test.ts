@@ -11,7 +11,7 @@ import { seededRandom } from "../../src/adapters/runtime/seeded-random.ts";
 import { type Client, connect } from "../../src/client/connect.ts";
 import { codeOf, messageOf } from "../../src/core/base/errors.ts";
 import { MIB } from "../../src/core/limits.ts";
-import { LeaveStep } from "../../src/core/wire/messages.ts";
+import { LeaveStep } from "../../src/core/wire/generated/messages.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
 import type { ServerProcess } from "../../src/tools/server-process.ts";
 import { drive } from "../../src/verify/bench/drive.ts";

@@ -16,7 +16,7 @@ import { HEARTBEAT_MS } from "../../src/core/limits.ts";
 import { HeardCounter } from "../../src/core/register/heard-counter.ts";
 import { codecsOf } from "../../src/core/wire/calls.ts";
 import { mapCodec } from "../../src/core/wire/codec.ts";
-import { ListKind, NodeState } from "../../src/core/wire/messages.ts";
+import { ListKind, NodeState } from "../../src/core/wire/generated/messages.ts";
 import { median } from "../../src/tools/bench/figures.ts";
 import { firstMap } from "../../src/verify/sim/first-map.ts";
 import { MembersCluster } from "../supernode/members-cluster.ts";

@@ -9,7 +9,7 @@ import { S3Secrets } from "../../src/core/access/s3-keys.ts";
 import { accountsIn } from "../../src/core/cluster/accounts.ts";
 import { withStanding } from "../../src/core/cluster/membership/leave.ts";
 import { ACCOUNTS_MAX } from "../../src/core/limits.ts";
-import { type Account, type ClusterMap, SecurityMode, Standing } from "../../src/core/wire/messages.ts";
+import { type Account, type ClusterMap, SecurityMode, Standing } from "../../src/core/wire/generated/messages.ts";
 import { Accounts } from "../../src/supernode/membership/accounts.ts";
 import { MapInForce } from "../../src/supernode/membership/map-in-force.ts";
 import { testMap } from "../client/fakes.ts";

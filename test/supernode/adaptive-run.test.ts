@@ -12,7 +12,7 @@ import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import type { QuorumSize } from "../../src/core/cluster/quorum/adaptive-quorum.ts";
 import { ADAPTIVE_CALM_MS } from "../../src/core/cluster/quorum/adaptive-quorum.ts";
 import { ADAPTIVE, formatQuorum } from "../../src/core/cluster/quorum/quorum-spec.ts";
-import type { HeartbeatRequest } from "../../src/core/wire/messages.ts";
+import type { HeartbeatRequest } from "../../src/core/wire/generated/messages.ts";
 import { Workers } from "../../src/core/workers/workers.ts";
 import { QuorumController } from "../../src/supernode/rebalancing/quorum-controller.ts";
 import { SlowedCluster } from "../core/routing/slowed-cluster.ts";

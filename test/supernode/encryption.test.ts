@@ -1,7 +1,7 @@
 /** A cluster that is encrypted for good. */
 import { expect, test } from "bun:test";
 import { withEncryption } from "../../src/core/cluster/levels/encryption.ts";
-import { Standing } from "../../src/core/wire/messages.ts";
+import { Standing } from "../../src/core/wire/generated/messages.ts";
 import { heartbeat, refusal, ScriptedCluster } from "./scripted-cluster.ts";
 
 async function clusterOf(...encrypted: boolean[]) {

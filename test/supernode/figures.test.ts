@@ -5,7 +5,7 @@ import { sleep } from "../../src/core/base/concurrency/sleep.ts";
 import { formatSize } from "../../src/core/base/units.ts";
 import { diagnose } from "../../src/core/doctor/diagnose.ts";
 import { formatRebalance, nodeColumns, nodeRow } from "../../src/core/views/cluster.ts";
-import { LeaveStep } from "../../src/core/wire/messages.ts";
+import { LeaveStep } from "../../src/core/wire/generated/messages.ts";
 import { MigrationThrottle } from "../../src/datanode/migration/migration-throttle.ts";
 import { planOf } from "../../src/supernode/rebalancing/live-quorum.ts";
 import { someBytes } from "../client/fakes.ts";

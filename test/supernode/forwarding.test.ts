@@ -6,7 +6,7 @@ import { Gatekeeper } from "../../src/core/access/gatekeeper.ts";
 import { keyFromSeed, publicPartOf } from "../../src/core/access/keys.ts";
 import { Prover } from "../../src/core/access/proof.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
-import { SecurityMode } from "../../src/core/wire/messages.ts";
+import { SecurityMode } from "../../src/core/wire/generated/messages.ts";
 import { answerForwarded, forwardCall } from "../../src/supernode/forwarding.ts";
 import { SERVED_CALLS } from "../../src/supernode/front.ts";
 import { newSuperNodeKeys } from "../../src/supernode/secure-start.ts";

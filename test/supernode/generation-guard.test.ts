@@ -1,6 +1,6 @@
 /** A SuperNode that has been replaced (P17), and how a rebuilt SuperNode treats DataNodes that it does not know. */
 import { expect, test } from "bun:test";
-import type { ClusterMap, JoinRequest } from "../../src/core/wire/messages.ts";
+import type { ClusterMap, JoinRequest } from "../../src/core/wire/generated/messages.ts";
 import { SuperNodeFront } from "../../src/supernode/front.ts";
 import { GenerationGuard, refuseIfServed } from "../../src/supernode/recovery/generation-guard.ts";
 import { ANYONE } from "../client/fakes.ts";

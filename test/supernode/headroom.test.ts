@@ -6,7 +6,7 @@ import { purgingByMoves, shortagesOf, withSuccessors } from "../../src/core/clus
 import { begun, movesOf, redirectsOf } from "../../src/core/cluster/map/rebalance-plan.ts";
 import { partitionsOf, withStanding } from "../../src/core/cluster/membership/leave.ts";
 import { FREE_BYTES_MIN, MIB } from "../../src/core/limits.ts";
-import { LeaveStep, Standing } from "../../src/core/wire/messages.ts";
+import { LeaveStep, Standing } from "../../src/core/wire/generated/messages.ts";
 import { gauges } from "../../src/supernode/metrics.ts";
 import { planMoves } from "../../src/supernode/rebalancing/room-plan.ts";
 import { LONG } from "../support/long.ts";

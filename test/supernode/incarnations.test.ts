@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { openSnapshot } from "../../src/core/cluster/map/snapshot.ts";
 import type { ControlConnection } from "../../src/core/ports.ts";
-import type { ClusterMap, StatusReply } from "../../src/core/wire/messages.ts";
+import type { ClusterMap, StatusReply } from "../../src/core/wire/generated/messages.ts";
 import { CLAIM_TIMEOUT_MS, replacedBy, takeOver, withNewIncarnation } from "../../src/supernode/membership/incarnations.ts";
 import { testMap } from "../client/fakes.ts";
 import { codeFrom } from "../support/refusal.ts";

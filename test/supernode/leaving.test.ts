@@ -5,7 +5,7 @@ import { DOWN_AFTER_MS_MAX } from "../../src/core/cluster/health/phi-detector.ts
 import { standingOf } from "../../src/core/cluster/map/standing.ts";
 import { partitionsOf } from "../../src/core/cluster/membership/leave.ts";
 import { REPLACE_AFTER_MS } from "../../src/core/limits.ts";
-import { LeaveStep, Standing } from "../../src/core/wire/messages.ts";
+import { LeaveStep, Standing } from "../../src/core/wire/generated/messages.ts";
 import { SuperNodeFront } from "../../src/supernode/front.ts";
 import { LONG } from "../support/long.ts";
 import { heartbeat, joinRequest, refusal, ScriptedCluster } from "./scripted-cluster.ts";

@@ -3,7 +3,7 @@
 import { beforeAll, describe, expect, spyOn, test } from "bun:test";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { LOW_SPACE_BYTES } from "../../src/core/limits.ts";
-import { LeaveStep } from "../../src/core/wire/messages.ts";
+import { LeaveStep } from "../../src/core/wire/generated/messages.ts";
 import { NodeMetrics } from "../../src/datanode/node-metrics.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 import { LONG } from "../support/long.ts";

@@ -6,7 +6,7 @@ import { sleep } from "../../src/core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { standingOf } from "../../src/core/cluster/map/standing.ts";
 import { withQuorumSince } from "../../src/core/cluster/quorum/quorum-in-force.ts";
-import { type ClusterMap, LeaveStep, Standing } from "../../src/core/wire/messages.ts";
+import { type ClusterMap, LeaveStep, Standing } from "../../src/core/wire/generated/messages.ts";
 import { MapInForce } from "../../src/supernode/membership/map-in-force.ts";
 import { testMap } from "../client/fakes.ts";
 import { codeFrom } from "../support/refusal.ts";

@@ -12,7 +12,7 @@ import { FORMAT_LEVEL } from "../../src/core/cluster/levels/format-level.ts";
 import { votersOf } from "../../src/core/cluster/map/supernodes.ts";
 import type { Retention } from "../../src/core/cluster/retention/retention.ts";
 import { HeardCounter } from "../../src/core/register/heard-counter.ts";
-import type { ClusterMap } from "../../src/core/wire/messages.ts";
+import type { ClusterMap } from "../../src/core/wire/generated/messages.ts";
 import type { DataNode } from "../../src/datanode/datanode.ts";
 import { SuperNodeFront } from "../../src/supernode/front.ts";
 import { beginMap } from "../../src/supernode/recovery/begin.ts";

@@ -4,7 +4,7 @@ import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { codeOf, messageOf, QdfsError } from "../../src/core/base/errors.ts";
 import { nodeName } from "../../src/core/base/ids.ts";
 import type { ControlConnection, ControlDialer } from "../../src/core/ports.ts";
-import type { ClusterMap, FollowReply, FollowRequest } from "../../src/core/wire/messages.ts";
+import type { ClusterMap, FollowReply, FollowRequest } from "../../src/core/wire/generated/messages.ts";
 import { AdoptedMap } from "../../src/datanode/membership/adopted-map.ts";
 import { recoverMap } from "../../src/supernode/recovery/recovery.ts";
 import { quickMapDisk, ScriptedControl, testMap } from "../client/fakes.ts";

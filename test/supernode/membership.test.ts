@@ -2,8 +2,8 @@ import { describe, expect, test } from "bun:test";
 import { FLAP_MEMORY_MS } from "../../src/core/cluster/health/flap-damping.ts";
 import { NO_ADDRESS } from "../../src/core/cluster/map/map.ts";
 import { FLAP_HOLD_MS, FLAPS_FREE, FREE_BYTES_MIN, PARTITIONS } from "../../src/core/limits.ts";
-import type { JoinRequest, Run } from "../../src/core/wire/messages.ts";
-import { type ClusterMap, LeaveStep, NodeState } from "../../src/core/wire/messages.ts";
+import type { JoinRequest, Run } from "../../src/core/wire/generated/messages.ts";
+import { type ClusterMap, LeaveStep, NodeState } from "../../src/core/wire/generated/messages.ts";
 import { heartbeat, joinRequest, refusal, ScriptedCluster } from "./scripted-cluster.ts";
 
 const DISK_FULL = { kind: "disk-full", count: 1, words: ["disk full"] };

@@ -1,6 +1,6 @@
 /** What a DataNode sends to get keys. */
 import { keyFromSeed, publicPartOf, signatureOf, textForTlsKey } from "../../src/core/access/keys.ts";
-import type { EnrollRequest } from "../../src/core/wire/messages.ts";
+import type { EnrollRequest } from "../../src/core/wire/generated/messages.ts";
 
 /** `fill`: the same one makes the same keys. */
 export function newcomer(fill: number, diskId = ""): EnrollRequest {

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { NodeState } from "../../src/core/wire/messages.ts";
+import { NodeState } from "../../src/core/wire/generated/messages.ts";
 import { LivenessWatch } from "../../src/supernode/membership/node-liveness.ts";
 
 const NODE = { state: NodeState.DOWN };

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import type { Session } from "../../src/core/ports.ts";
-import { NodeState } from "../../src/core/wire/messages.ts";
+import { NodeState } from "../../src/core/wire/generated/messages.ts";
 import { DialedNodes } from "../../src/supernode/membership/nodes.ts";
 import { testMap } from "../client/fakes.ts";
 

@@ -3,8 +3,8 @@ import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { assert } from "../../src/core/base/errors.ts";
 import { ADAPTIVE_CALM_MS, ADAPTIVE_DWELL_MS } from "../../src/core/cluster/quorum/adaptive-quorum.ts";
 import type { QuorumChangeEnd, QuorumChanger } from "../../src/core/supernode-ports.ts";
-import type { AdaptiveStatus, HeartbeatRequest } from "../../src/core/wire/messages.ts";
-import { type ClusterMap, NodeState, SecurityMode } from "../../src/core/wire/messages.ts";
+import type { AdaptiveStatus, HeartbeatRequest } from "../../src/core/wire/generated/messages.ts";
+import { type ClusterMap, NodeState, SecurityMode } from "../../src/core/wire/generated/messages.ts";
 import { Workers } from "../../src/core/workers/workers.ts";
 import {
   ADAPTIVE_CONFIRM_MS,

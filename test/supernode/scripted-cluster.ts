@@ -15,7 +15,7 @@ import { ABSENT, compareBallots, sameBallot } from "../../src/core/register/ball
 import { HeardCounter } from "../../src/core/register/heard-counter.ts";
 import type { CatalogueStore, MapStore } from "../../src/core/supernode-ports.ts";
 import { headCodec } from "../../src/core/wire/codec.ts";
-import type { Carried, HeartbeatRequest, JoinRequest, Moving } from "../../src/core/wire/messages.ts";
+import type { Carried, HeartbeatRequest, JoinRequest, Moving } from "../../src/core/wire/generated/messages.ts";
 import {
   type AnswerBody,
   type Ballot,
@@ -26,7 +26,7 @@ import {
   type RequestBody,
   type Settle,
   type Version,
-} from "../../src/core/wire/messages.ts";
+} from "../../src/core/wire/generated/messages.ts";
 import type { SuperNodeParts } from "../../src/supernode/assemble.ts";
 import { firstMap } from "../../src/supernode/membership/first-map.ts";
 import { SuperNode } from "../../src/supernode/supernode.ts";

@@ -6,7 +6,7 @@ import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { writeServerKeys } from "../../src/adapters/storage/files/server-keys.ts";
 import { found } from "../../src/core/access/founding.ts";
 import { codeOf } from "../../src/core/base/errors.ts";
-import { SecurityMode } from "../../src/core/wire/messages.ts";
+import { SecurityMode } from "../../src/core/wire/generated/messages.ts";
 import { keysAtStart, newSuperNodeKeys } from "../../src/supernode/secure-start.ts";
 import { testMap } from "../client/fakes.ts";
 import { temporaryDirs } from "../support/temporary-dirs.ts";

@@ -9,7 +9,7 @@ import type { AccessRole } from "../../src/core/base/ids.ts";
 import { accountsIn, formatInsecure } from "../../src/core/cluster/accounts.ts";
 import { ACCOUNTS_MAX } from "../../src/core/limits.ts";
 import type { Caller } from "../../src/core/ports.ts";
-import { type Account, SecurityMode } from "../../src/core/wire/messages.ts";
+import { type Account, SecurityMode } from "../../src/core/wire/generated/messages.ts";
 import { Accounts, signingKeysIn } from "../../src/supernode/membership/accounts.ts";
 import { MapInForce } from "../../src/supernode/membership/map-in-force.ts";
 import { testMap } from "../client/fakes.ts";

@@ -13,7 +13,7 @@ import { parseQuorumSpec } from "../../src/core/cluster/quorum/quorum-spec.ts";
 import { SCRUB_PERIOD_MS } from "../../src/core/limits.ts";
 import { HeardCounter } from "../../src/core/register/heard-counter.ts";
 import { mapCodec } from "../../src/core/wire/codec.ts";
-import { Kind, type ListEntry } from "../../src/core/wire/messages.ts";
+import { Kind, type ListEntry } from "../../src/core/wire/generated/messages.ts";
 import { type DataNodeOptions, type ServedDataNode, serveDataNode } from "../../src/datanode/serve.ts";
 import { signerOf } from "../../src/supernode/secure-start.ts";
 import { type ServedSuperNode, type SuperNodeOptions, serveSuperNode } from "../../src/supernode/serve.ts";

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { withoutOthers } from "../../src/core/cluster/map/supernodes.ts";
-import { Standing } from "../../src/core/wire/messages.ts";
+import { Standing } from "../../src/core/wire/generated/messages.ts";
 import { confirmRevocation } from "../../src/supernode/recovery/confirmed-revocation.ts";
 import { consultWitnesses } from "../../src/supernode/recovery/witnesses.ts";
 

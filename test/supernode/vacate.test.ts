@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { DOWN_AFTER_MS_MAX } from "../../src/core/cluster/health/phi-detector.ts";
 import { holdsAddress, lastAddressOf } from "../../src/core/cluster/membership/replacement.ts";
-import { LeaveStep, Standing } from "../../src/core/wire/messages.ts";
+import { LeaveStep, Standing } from "../../src/core/wire/generated/messages.ts";
 import { refusal, ScriptedCluster } from "./scripted-cluster.ts";
 
 function vacate(cluster, nodes, flags = {}) {

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { MemoryCatalogueStore } from "../../src/adapters/storage/memory/memory-super-store.ts";
 import { WATCH_WAIT_MS } from "../../src/core/limits.ts";
-import type { WatchReply } from "../../src/core/wire/messages.ts";
+import type { WatchReply } from "../../src/core/wire/generated/messages.ts";
 import { WatchService } from "../../src/supernode/catalogue/watching.ts";
 import { SuperNodeFront } from "../../src/supernode/front.ts";
 import { LONG } from "../support/long.ts";

@@ -15,8 +15,8 @@ import type { Path } from "../../src/core/base/ids.ts";
 import type { ControlConnection, Credentials, DiskWitness, LamportCounter } from "../../src/core/ports.ts";
 import { HeardCounter } from "../../src/core/register/heard-counter.ts";
 import { mapCodec } from "../../src/core/wire/codec.ts";
-import type { Ballot, ClusterMap, Held, RequestBody } from "../../src/core/wire/messages.ts";
-import { LeaveStep, SecurityMode } from "../../src/core/wire/messages.ts";
+import type { Ballot, ClusterMap, Held, RequestBody } from "../../src/core/wire/generated/messages.ts";
+import { LeaveStep, SecurityMode } from "../../src/core/wire/generated/messages.ts";
 import { heartbeat, joinRequest } from "../supernode/scripted-cluster.ts";
 import { codeFrom } from "./refusal.ts";
 

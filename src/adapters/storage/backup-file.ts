@@ -5,7 +5,7 @@ import { NO_VOTE } from "../../core/cluster/map/votes.ts";
 import { CONTROL_REPLY_BYTES_MAX } from "../../core/limits.ts";
 import type { Random } from "../../core/ports.ts";
 import type { BackupSource } from "../../core/supernode-ports.ts";
-import type { ClusterMap } from "../../core/wire/messages.ts";
+import type { ClusterMap } from "../../core/wire/generated/messages.ts";
 import { openDataDir } from "./data-dir.ts";
 import { type KeyFiles, openWith, readKeyFile } from "./files/key-file.ts";
 import { writeMapDatabase } from "./supernode/map-repair.ts";

@@ -16,7 +16,7 @@ import type {
   VersionBytes,
 } from "../../core/datanode-ports.ts";
 import { sameBallot } from "../../core/register/ballot.ts";
-import type { Ballot } from "../../core/wire/messages.ts";
+import type { Ballot } from "../../core/wire/generated/messages.ts";
 
 export interface VersionRow {
   readonly sequence: number;

@@ -6,7 +6,7 @@ import { existsSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf, QdfsError } from "../../core/base/errors.ts";
 import { NO_VOTE } from "../../core/cluster/map/votes.ts";
-import type { ClusterMap } from "../../core/wire/messages.ts";
+import type { ClusterMap } from "../../core/wire/generated/messages.ts";
 import { isInUse, keyOf } from "./data-dir.ts";
 import { FINGERPRINT_FILE } from "./files/fingerprint.ts";
 import { readIdentity } from "./files/identity.ts";

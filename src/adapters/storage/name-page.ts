@@ -2,7 +2,7 @@
 import { compareUtf8, LAST_CHARACTER, prefixUpperBound } from "../../core/base/utf8-order.ts";
 import { PATH_BYTES_MAX } from "../../core/limits.ts";
 import type { FoundNames, NamesQuery } from "../../core/supernode-ports.ts";
-import type { NameEntry } from "../../core/wire/messages.ts";
+import type { NameEntry } from "../../core/wire/generated/messages.ts";
 
 /** A string that sorts after every valid name. */
 const BEHIND_ALL = LAST_CHARACTER.repeat(PATH_BYTES_MAX / 4 + 1);

@@ -3,7 +3,7 @@ import { codeOf, messageOf } from "../../core/base/errors.ts";
 import { checkedMap } from "../../core/cluster/levels/check-map.ts";
 import type { FollowedSuperNode } from "../../core/datanode-ports.ts";
 import { mapCodec } from "../../core/wire/codec.ts";
-import type { Ballot, ClusterMap, HeardDisk, Run } from "../../core/wire/messages.ts";
+import type { Ballot, ClusterMap, HeardDisk, Run } from "../../core/wire/generated/messages.ts";
 import { damaged } from "./sqlite/sqlite.ts";
 
 const UINT32_MAX = 2 ** 32 - 1;

@@ -14,7 +14,7 @@ import {
   methodOf,
   type RequestOf,
 } from "../../core/wire/calls.ts";
-import type { MapReply } from "../../core/wire/messages.ts";
+import type { MapReply } from "../../core/wire/generated/messages.ts";
 
 /** A server serves the calls for which it has a handler. */
 export type ControlApi = Handlers<"getMap"> & Partial<Handlers<CallName>>;

@@ -8,8 +8,8 @@ import { thinStripes } from "../../core/cluster/capacity/storage.ts";
 import { standingOf, writesEverywhere } from "../../core/cluster/map/standing.ts";
 import { formatRebalance } from "../../core/views/cluster.ts";
 import { formatStorageStatus } from "../../core/views/storage.ts";
-import type { ClusterMap, LeaveReply, NodeStatus, StatusReply } from "../../core/wire/messages.ts";
-import { NodeState, Standing } from "../../core/wire/messages.ts";
+import type { ClusterMap, LeaveReply, NodeStatus, StatusReply } from "../../core/wire/generated/messages.ts";
+import { NodeState, Standing } from "../../core/wire/generated/messages.ts";
 import type { Progress } from "./wait.ts";
 
 export interface LeaveRow {

@@ -3,7 +3,7 @@ import type { Client } from "../../client/connect.ts";
 import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import type { MirrorStatus } from "../../core/cluster/health/mirror-status.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
-import type { StatusReply } from "../../core/wire/messages.ts";
+import type { StatusReply } from "../../core/wire/generated/messages.ts";
 
 const TIMEOUT_MS = 2_000;
 

@@ -1,5 +1,5 @@
 import type { Client } from "../../client/connect.ts";
-import type { ClusterMap, StatusReply } from "../../core/wire/messages.ts";
+import type { ClusterMap, StatusReply } from "../../core/wire/generated/messages.ts";
 
 /** The map to which a status belongs, or a newer one. A command may have begun with an older map from its cache. */
 export async function newestMap(client: Client, { mapVersion }: StatusReply): Promise<ClusterMap> {

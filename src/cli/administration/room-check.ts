@@ -19,7 +19,7 @@ import {
   shortagesOf,
 } from "../../core/cluster/capacity/room.ts";
 import { placeable } from "../../core/cluster/map/standing.ts";
-import type { ClusterMap, SetStorageRequest } from "../../core/wire/messages.ts";
+import type { ClusterMap, SetStorageRequest } from "../../core/wire/generated/messages.ts";
 import type { Output } from "../output/output.ts";
 import { newestMap } from "./newest-map.ts";
 

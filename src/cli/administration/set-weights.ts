@@ -5,7 +5,7 @@ import { retry } from "../../core/base/concurrency/retry.ts";
 import { codeOf } from "../../core/base/errors.ts";
 import { withWeights } from "../../core/cluster/capacity/weights.ts";
 import { HEARTBEAT_MS } from "../../core/limits.ts";
-import type { ClusterMap, SetWeightsReply, SetWeightsRequest } from "../../core/wire/messages.ts";
+import type { ClusterMap, SetWeightsReply, SetWeightsRequest } from "../../core/wire/generated/messages.ts";
 import type { Output } from "../output/output.ts";
 import { checkRoom } from "./room-check.ts";
 

@@ -1,7 +1,7 @@
 /** Shared by the commands that set how large files are stored. */
 import type { Client } from "../../client/client.ts";
 import { formatStoragePlan, formatStorageStatus } from "../../core/views/storage.ts";
-import type { SetStorageReply, SetStorageRequest } from "../../core/wire/messages.ts";
+import type { SetStorageReply, SetStorageRequest } from "../../core/wire/generated/messages.ts";
 import { declineDirectShards } from "../../frontends/buckets/direct-shards-offer.ts";
 import type { Progress } from "./wait.ts";
 

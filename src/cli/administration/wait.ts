@@ -9,7 +9,7 @@ import { shellCommand } from "../../core/base/shell.ts";
 import { formatCount } from "../../core/base/units.ts";
 import { DOCTOR_EXAMPLES_MAX } from "../../core/doctor/finding.ts";
 import type { Runtime } from "../../core/ports.ts";
-import type { StatusReply } from "../../core/wire/messages.ts";
+import type { StatusReply } from "../../core/wire/generated/messages.ts";
 import type { Output } from "../output/output.ts";
 import { adviseIfInterrupted } from "../process/signals.ts";
 

@@ -1,5 +1,5 @@
 import type { Runtime } from "../../core/ports.ts";
-import type { MapReply } from "../../core/wire/messages.ts";
+import type { MapReply } from "../../core/wire/generated/messages.ts";
 
 /** Asks one server for its cluster map, without a token and without retries. */
 export async function askMap(runtime: Runtime, address: string): Promise<MapReply> {

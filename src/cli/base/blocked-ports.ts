@@ -3,7 +3,7 @@ import type { HttpPort } from "../../adapters/transport/server-hints.ts";
 import { addressesIn, tokenIn } from "../../core/access/token.ts";
 import { detailsOf } from "../../core/base/error-details.ts";
 import { type ErrorCode, QdfsError } from "../../core/base/errors.ts";
-import { type ClusterMap, NodeState } from "../../core/wire/messages.ts";
+import { type ClusterMap, NodeState } from "../../core/wire/generated/messages.ts";
 import { processTimers } from "../../host/supervisor/time-limit.ts";
 
 /** The command has already failed, and its error should not come much later. */

@@ -3,7 +3,7 @@ import { detailsOf } from "../../core/base/error-details.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { formatAddress, formatMany, isAddress, isLoopback, parseAddress, SUPERNODE_PORT } from "../../core/base/units.ts";
 import { hostOf } from "../../core/cluster/map/hosts.ts";
-import { type ClusterMap, NodeState } from "../../core/wire/messages.ts";
+import { type ClusterMap, NodeState } from "../../core/wire/generated/messages.ts";
 
 /** The port of the first DataNode in the manual's examples. */
 const FIRST_NODE_PORT = 5001;

@@ -7,7 +7,7 @@ import { SNAPSHOT_CAVEAT } from "../../core/cluster/capacity/code-advice.ts";
 import type { Code } from "../../core/cluster/capacity/storage.ts";
 import { DROP_COPIES_AFTER_MS } from "../../core/cluster/capacity/storage.ts";
 import { validateStorage } from "../../core/cluster/capacity/storage-plan.ts";
-import type { SetStorageRequest } from "../../core/wire/messages.ts";
+import type { SetStorageRequest } from "../../core/wire/generated/messages.ts";
 import { typedDuration } from "./typed-values.ts";
 
 export const storageOptions = {

@@ -3,7 +3,7 @@ import { posix } from "node:path";
 import type { ReadableFile } from "../../client/file-access.ts";
 import { codeOf, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
-import { Kind } from "../../core/wire/messages.ts";
+import { Kind } from "../../core/wire/generated/messages.ts";
 import { readWholeContent } from "../../host/local/local-source.ts";
 
 /** As many as Linux follows. */

@@ -8,7 +8,7 @@ import { typedName } from "../../core/base/path.ts";
 import { markerOf } from "../../core/base/register-name.ts";
 import { formatTime } from "../../core/base/units.ts";
 import type { WindowClocks } from "../../core/cluster/retention/window.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 import { Buckets } from "../../frontends/buckets/buckets.ts";
 import { ambiguityOf, coverageOf, type PastStore } from "../../frontends/past/coverage.ts";
 import { parseMoment } from "../flags/at-flag.ts";

@@ -3,7 +3,7 @@ import type { Client } from "../../client/connect.ts";
 import { keyFromSeed, publicPartOf, SEED_BYTES } from "../../core/access/keys.ts";
 import { formatToken, tokenIn } from "../../core/access/token.ts";
 import { assert } from "../../core/base/errors.ts";
-import type { Account } from "../../core/wire/messages.ts";
+import type { Account } from "../../core/wire/generated/messages.ts";
 
 export interface NewToken {
   readonly account: Account;

@@ -7,7 +7,7 @@ import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
 import { accountsOf, nodesOn, sharesLabel } from "../../core/cluster/membership/machines.ts";
 import { isGivenUp } from "../../core/cluster/membership/replacement.ts";
-import type { Account, ClusterMap } from "../../core/wire/messages.ts";
+import type { Account, ClusterMap } from "../../core/wire/generated/messages.ts";
 import { isAccountOf } from "../../host/supervisor/machines/machine-accounts.ts";
 import { LOCAL_MACHINE } from "../../host/supervisor/machines/machine-list.ts";
 import type { Output } from "../output/output.ts";

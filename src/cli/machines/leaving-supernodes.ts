@@ -15,7 +15,7 @@ import { lastAddressOf, partitionsLosingWrites } from "../../core/cluster/member
 import { isListed } from "../../core/doctor/launch.ts";
 import { ledStatus, type Observations } from "../../core/doctor/observations.ts";
 import { loneSurvivor, observedSuperNodes, survivingMinority } from "../../core/doctor/supernodes.ts";
-import type { ClusterMap, Node, VacateReply } from "../../core/wire/messages.ts";
+import type { ClusterMap, Node, VacateReply } from "../../core/wire/generated/messages.ts";
 import { localRepair } from "./local-repair.ts";
 
 /**

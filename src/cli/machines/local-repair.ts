@@ -1,6 +1,6 @@
 /** Sends the requests of commands such as `qdfs recover` to the `qdfs server` on this machine. */
 import { NO_ADDRESS } from "../../core/cluster/map/map.ts";
-import type { ClusterMap } from "../../core/wire/messages.ts";
+import type { ClusterMap } from "../../core/wire/generated/messages.ts";
 import { findLocalMachine, machinePortOf } from "../../host/supervisor/local-machine.ts";
 import { requestRepair } from "../../host/supervisor/machines/machine-port.ts";
 import type { RepairRequest } from "../../host/supervisor/machines/repair-requests.ts";

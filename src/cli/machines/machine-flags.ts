@@ -13,7 +13,7 @@ import { isLoopback, parseCount } from "../../core/base/units.ts";
 import { whyCodeDoesNotFit } from "../../core/cluster/capacity/domains.ts";
 import { riskOf } from "../../core/cluster/capacity/storage-plan.ts";
 import { parseQuorumSpec, type QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
-import { NodeState, type SetStorageRequest } from "../../core/wire/messages.ts";
+import { NodeState, type SetStorageRequest } from "../../core/wire/generated/messages.ts";
 import { readSecretFile } from "../../host/local/small-file.ts";
 import { MACHINE_PORT_OFFSET } from "../../host/supervisor/machine-route.ts";
 import { dataNodePort } from "../../host/supervisor/machines/disk-plan.ts";

@@ -7,7 +7,7 @@ import { shellCommand } from "../../core/base/shell.ts";
 import { formatSize } from "../../core/base/units.ts";
 import { formatCode } from "../../core/cluster/capacity/storage.ts";
 import { formatQuorum, parseQuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
-import type { StatusReply } from "../../core/wire/messages.ts";
+import type { StatusReply } from "../../core/wire/generated/messages.ts";
 import { hasMoveRecord } from "../../host/minio/migration-record.ts";
 import {
   chooseCode,

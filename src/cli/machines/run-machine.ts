@@ -8,7 +8,7 @@ import { formatAddress, formatMany, parseCount } from "../../core/base/units.ts"
 import type { Code } from "../../core/cluster/capacity/storage.ts";
 import { SUPERNODES_MAX } from "../../core/cluster/map/supernodes.ts";
 import { PARITY_SHARDS_MAX } from "../../core/limits.ts";
-import type { SetStorageRequest } from "../../core/wire/messages.ts";
+import type { SetStorageRequest } from "../../core/wire/generated/messages.ts";
 import type { VolumeFlags } from "../../host/minio/volume.ts";
 import { identifyMachine } from "../../host/provisioning/machine.ts";
 import { provisionStorage } from "../../host/provisioning/redundancy.ts";

@@ -3,7 +3,7 @@ import { basename, dirname, join, resolve } from "node:path";
 import { readIdentity } from "../../adapters/storage/files/identity.ts";
 import { nodeName } from "../../core/base/ids.ts";
 import { machineOf } from "../../core/cluster/membership/machines.ts";
-import { type Node, NodeState } from "../../core/wire/messages.ts";
+import { type Node, NodeState } from "../../core/wire/generated/messages.ts";
 import { findLocalMachine } from "../../host/supervisor/local-machine.ts";
 import { clusterRootOf } from "../../host/supervisor/up-directory.ts";
 

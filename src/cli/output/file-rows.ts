@@ -1,6 +1,6 @@
 /** What commands print about files with --json. Fields that are undefined are left out. */
 import { isoTime } from "../../core/base/units.ts";
-import type { ListEntry } from "../../core/wire/messages.ts";
+import type { ListEntry } from "../../core/wire/generated/messages.ts";
 
 export function typeOf({ directory, link }: ListEntry): "dir" | "file" | "link" {
   return directory ? "dir" : link ? "link" : "file";

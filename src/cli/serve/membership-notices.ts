@@ -4,7 +4,7 @@ import { formatMany } from "../../core/base/units.ts";
 import { displacedNodes } from "../../core/cluster/membership/displaced.ts";
 import { formatQuorum } from "../../core/cluster/quorum/quorum-spec.ts";
 import { addedNodeNotices } from "../../core/doctor/added-nodes.ts";
-import { type ClusterMap, type Node, NodeState } from "../../core/wire/messages.ts";
+import { type ClusterMap, type Node, NodeState } from "../../core/wire/generated/messages.ts";
 
 export class MembershipNotices {
   readonly #isOwn: ((node: Node) => boolean) | undefined;

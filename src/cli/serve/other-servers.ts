@@ -9,7 +9,7 @@ import { isWildcard } from "../../core/cluster/map/hosts.ts";
 import { isSupervised } from "../../core/doctor/launch.ts";
 import { CONNECT_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
-import type { MapReply } from "../../core/wire/messages.ts";
+import type { MapReply } from "../../core/wire/generated/messages.ts";
 import { askMap } from "../base/ask-map.ts";
 
 /** Where `qdfs up` of 0.5.0 and earlier runs its first DataNode by default. */

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { messageOf } from "../../core/base/errors.ts";
 import { lineageErrorIn } from "../../core/cluster/map/lineage.ts";
 import { hasSeveral } from "../../core/cluster/map/supernodes.ts";
-import type { ClusterMap } from "../../core/wire/messages.ts";
+import type { ClusterMap } from "../../core/wire/generated/messages.ts";
 import type { ReadyLine } from "../../host/supervisor/child-protocol.ts";
 import { UpCluster, type UpClusterOptions } from "../../host/supervisor/up-cluster.ts";
 import { unstartedNodes } from "../../host/supervisor/up-directory.ts";

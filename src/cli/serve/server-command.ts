@@ -10,7 +10,7 @@ import { type Exit, QdfsError } from "../../core/base/errors.ts";
 import { formatAddress, parseAddress, parseCount, parseTypedAddress } from "../../core/base/units.ts";
 import { isWildcard } from "../../core/cluster/map/hosts.ts";
 import type { Runtime } from "../../core/ports.ts";
-import type { Launch } from "../../core/wire/messages.ts";
+import type { Launch } from "../../core/wire/generated/messages.ts";
 import type { ReadyLine } from "../../host/supervisor/child-protocol.ts";
 import { accessLogOptions, openedAccessLog } from "../flags/access-log-flags.ts";
 import { auditOptions } from "../flags/audit-flags.ts";

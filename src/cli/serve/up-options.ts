@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import { QdfsError } from "../../core/base/errors.ts";
 import { parseCount } from "../../core/base/units.ts";
 import { SUPERNODES_MAX } from "../../core/cluster/map/supernodes.ts";
-import type { SetStorageRequest } from "../../core/wire/messages.ts";
+import type { SetStorageRequest } from "../../core/wire/generated/messages.ts";
 import type { UpClusterOptions } from "../../host/supervisor/up-cluster.ts";
 import { DATA_DEFAULT, NODES_MAX, readNodeCount } from "../../host/supervisor/up-directory.ts";
 import { superNodeDirectories } from "../../host/supervisor/up-supernodes.ts";

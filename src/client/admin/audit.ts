@@ -8,7 +8,7 @@ import { nodeName } from "../../core/base/ids.ts";
 import { isOpen } from "../../core/cluster/accounts.ts";
 import { hasSeveral, superNodeName, superNodesOf } from "../../core/cluster/map/supernodes.ts";
 import type { ControlConnection } from "../../core/ports.ts";
-import type { AuditedRequests, Seal } from "../../core/wire/messages.ts";
+import type { AuditedRequests, Seal } from "../../core/wire/generated/messages.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 
 /** Called for each server whose log, or the rest of it, cannot be read. */

@@ -1,7 +1,7 @@
 /** Asks the DataNodes which buckets have stored settings. Unlike a listing, this also finds buckets without a directory. */
 import { ignoreFailure } from "../../core/base/errors.ts";
 import { isGone } from "../../core/cluster/map/standing.ts";
-import type { BucketNamesReply, Node } from "../../core/wire/messages.ts";
+import type { BucketNamesReply, Node } from "../../core/wire/generated/messages.ts";
 import type { ReadPorts } from "../files/read.ts";
 
 /**

@@ -21,7 +21,7 @@ import {
   Standing,
   type VacateReply,
   type VacateRequest,
-} from "../../core/wire/messages.ts";
+} from "../../core/wire/generated/messages.ts";
 import type { SuperNodeRemoval } from "../admin-types.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";

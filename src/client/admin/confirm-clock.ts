@@ -2,7 +2,7 @@
 import { QdfsError } from "../../core/base/errors.ts";
 import { nodeName } from "../../core/base/ids.ts";
 import { isGone } from "../../core/cluster/map/standing.ts";
-import type { Node } from "../../core/wire/messages.ts";
+import type { Node } from "../../core/wire/generated/messages.ts";
 import type { ReadPorts } from "../files/read.ts";
 
 export interface ClockConfirmation {

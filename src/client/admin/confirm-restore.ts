@@ -1,7 +1,7 @@
 /** Tells every DataNode that an automatic restore was intended (P39). */
 import { codeOf } from "../../core/base/errors.ts";
 import { isGone } from "../../core/cluster/map/standing.ts";
-import type { Node } from "../../core/wire/messages.ts";
+import type { Node } from "../../core/wire/generated/messages.ts";
 import type { ReadPorts } from "../files/read.ts";
 
 /** Returns false if no DataNode waited for it. @throws QdfsError CLUSTER_UNREACHABLE, ACCESS_DENIED */

@@ -21,7 +21,7 @@ import {
 import { DOCTOR_ANSWER_MS } from "../../core/limits.ts";
 import type { Clock, SuperNodeApi } from "../../core/ports.ts";
 import { EventQueue } from "../../core/routing/event-queue.ts";
-import type { ClockSteps, StatusReply } from "../../core/wire/messages.ts";
+import type { ClockSteps, StatusReply } from "../../core/wire/generated/messages.ts";
 import {
   type ClusterMap,
   type GatewayPort,
@@ -30,7 +30,7 @@ import {
   ListKind,
   type MapReply,
   type NodeHealth,
-} from "../../core/wire/messages.ts";
+} from "../../core/wire/generated/messages.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";
 import { Listing } from "../files/listing.ts";
 import type { ReadPorts } from "../files/read.ts";

@@ -13,7 +13,7 @@ import { nodeOf, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { HEDGE_MS, OPERATION_BUDGET_MS } from "../../core/limits.ts";
 import { ABSENT } from "../../core/register/ballot.ts";
 import { chunkCountOf } from "../../core/wire/extents.ts";
-import { type ClusterMap, type Configuration, NodeState, type Version } from "../../core/wire/messages.ts";
+import { type ClusterMap, type Configuration, NodeState, type Version } from "../../core/wire/generated/messages.ts";
 import { NO_HOLDER } from "../../core/wire/stripe.ts";
 import { type HeadRead, type ReadPorts, readStrong, versionIn } from "../files/read.ts";
 import { type ReplicaStat, replicaStat } from "../files/stat.ts";

@@ -24,7 +24,7 @@ import { reducedVersionCount } from "../../core/register/history-room.ts";
 import { confirmsOf } from "../../core/register/holdings.ts";
 import { decodeHeld } from "../../core/register/reader.ts";
 import { chunkId, chunksOf } from "../../core/wire/extents.ts";
-import { type Confirm, type Held, type Stripe, type Version, Want } from "../../core/wire/messages.ts";
+import { type Confirm, type Held, type Stripe, type Version, Want } from "../../core/wire/generated/messages.ts";
 import { isValidStripe } from "../../core/wire/stripe.ts";
 import { hasMetDamage } from "../files/damaged-record.ts";
 import type { Listing } from "../files/listing.ts";

@@ -5,7 +5,7 @@ import { hostOf } from "../../core/cluster/map/hosts.ts";
 import { bestEndpoint, seenThrough } from "../../core/cluster/map/s3-endpoint.ts";
 import { superNodesOf } from "../../core/cluster/map/supernodes.ts";
 import { DOCTOR_ANSWER_MS } from "../../core/limits.ts";
-import type { S3Endpoint } from "../../core/wire/messages.ts";
+import type { S3Endpoint } from "../../core/wire/generated/messages.ts";
 import type { ReadPorts } from "../files/read.ts";
 
 /** Asks all SuperNodes, because a gateway reports to only one of them. */

@@ -12,7 +12,7 @@ import { isLeaderless } from "../../core/cluster/map/supernodes.ts";
 import { formatQuorum, type QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
 import { STALLED_CHANGE_MS, UNREPAIRED_DAMAGE_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
-import { NodeState, Standing, type StatusReply } from "../../core/wire/messages.ts";
+import { NodeState, Standing, type StatusReply } from "../../core/wire/generated/messages.ts";
 import { blockedMove, lostData, progressMark, unfinished } from "./obstacles.ts";
 
 const POLL_MS = 500;

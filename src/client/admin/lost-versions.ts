@@ -15,7 +15,7 @@ import { isDamagedEverywhere, newestIntact } from "../../core/register/damaged-h
 import { isInline } from "../../core/register/head.ts";
 import { versionsOf } from "../../core/register/holdings.ts";
 import { readableHead } from "../../core/wire/codec.ts";
-import { type StatusReply, type Version, Want } from "../../core/wire/messages.ts";
+import { type StatusReply, type Version, Want } from "../../core/wire/generated/messages.ts";
 import type { ReadPorts } from "../files/read.ts";
 import { headsOf, isLostEverywhere, storesOf } from "./file-health.ts";
 

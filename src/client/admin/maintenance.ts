@@ -4,7 +4,7 @@ import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { nodeOf } from "../../core/cluster/map/map.ts";
 import { OPERATION_BUDGET_MS, REPAIR_PATHS_MAX } from "../../core/limits.ts";
 import { holdersOf } from "../../core/register/holdings.ts";
-import type { Finding, ScrubReport } from "../../core/wire/messages.ts";
+import type { Finding, ScrubReport } from "../../core/wire/generated/messages.ts";
 import { type ReadPorts, readStrong } from "../files/read.ts";
 
 export interface NodeScrub extends ScrubReport {

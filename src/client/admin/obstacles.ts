@@ -6,7 +6,7 @@ import { nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
 import { formatMany } from "../../core/base/units.ts";
 import { isGone, standingOf } from "../../core/cluster/map/standing.ts";
-import { NodeState, Standing, type StatusReply } from "../../core/wire/messages.ts";
+import { NodeState, Standing, type StatusReply } from "../../core/wire/generated/messages.ts";
 
 /** The most damaged copies that an error names. */
 const EXAMPLES_MAX = 3;

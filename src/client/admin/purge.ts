@@ -9,7 +9,7 @@ import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { dateAtMs, doubtMs } from "../../core/cluster/time/steps.ts";
 import { CLOCK_AGREEMENT_MS, RETRY_MAX_MS } from "../../core/limits.ts";
-import { type PurgeReply, type PurgeRequest, PurgeStep } from "../../core/wire/messages.ts";
+import { type PurgeReply, type PurgeRequest, PurgeStep } from "../../core/wire/generated/messages.ts";
 import { NOTHING_PURGED, type PurgeCounts, type PurgeScope } from "../../core/wire/purge.ts";
 import type { ReadPorts } from "../files/read.ts";
 import { clocks } from "./examine.ts";

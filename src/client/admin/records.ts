@@ -5,7 +5,7 @@ import { archivedName, checkedName, isInternalName } from "../../core/base/regis
 import { nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
 import type { ControlConnection } from "../../core/ports.ts";
 import { isArchived } from "../../core/register/archived.ts";
-import type { GiveUpReply, Head, NameEntry, Version } from "../../core/wire/messages.ts";
+import type { GiveUpReply, Head, NameEntry, Version } from "../../core/wire/generated/messages.ts";
 import { upload } from "../chunks/upload.ts";
 import { type ListingPorts, listedEntry } from "../files/listing.ts";
 import type { PutPorts } from "../files/put.ts";

@@ -26,7 +26,7 @@ import {
   observedSuperNodes,
   survivingMinority,
 } from "../../core/doctor/supernodes.ts";
-import { type ClusterMap, LeaveStep, type Node, NodeState } from "../../core/wire/messages.ts";
+import { type ClusterMap, LeaveStep, type Node, NodeState } from "../../core/wire/generated/messages.ts";
 import { ARRIVAL_MS, type OperatorPorts, poll } from "./replace.ts";
 
 export interface RecoveryPlan {

@@ -23,8 +23,21 @@ import { isListed } from "../../core/doctor/launch.ts";
 import { answering, ledStatus, type Observations } from "../../core/doctor/observations.ts";
 import { recoverHint, startingSuperNodes } from "../../core/doctor/supernodes.ts";
 import type { Runtime } from "../../core/ports.ts";
-import type { LeaveRequest, SetQuorumRequest, StatusReply, StatusRequest, VacateRequest } from "../../core/wire/messages.ts";
-import { type ClusterMap, LeaveStep, type Node, NodeState, Standing, type VacateReply } from "../../core/wire/messages.ts";
+import type {
+  LeaveRequest,
+  SetQuorumRequest,
+  StatusReply,
+  StatusRequest,
+  VacateRequest,
+} from "../../core/wire/generated/messages.ts";
+import {
+  type ClusterMap,
+  LeaveStep,
+  type Node,
+  NodeState,
+  Standing,
+  type VacateReply,
+} from "../../core/wire/generated/messages.ts";
 
 const POLL_MS = 500;
 /** How long a failover may take, and how long the leader may need to notice that a DataNode is down. */

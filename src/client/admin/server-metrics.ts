@@ -5,7 +5,7 @@ import { nodeName } from "../../core/base/ids.ts";
 import { NO_ADDRESS } from "../../core/cluster/map/map.ts";
 import { standingOf } from "../../core/cluster/map/standing.ts";
 import { superNodeName, superNodesOf } from "../../core/cluster/map/supernodes.ts";
-import { Standing } from "../../core/wire/messages.ts";
+import { Standing } from "../../core/wire/generated/messages.ts";
 import type { ReadPorts } from "../files/read.ts";
 
 const SERVERS_AT_A_TIME = 128;

@@ -1,6 +1,6 @@
 /** Raises the store to the highest level that this program knows (P45). */
 import { STORE_LEVEL, serversBlockingUpgrade, upgradeRefusal } from "../../core/cluster/levels/store-level.ts";
-import type { StatusReply, UpgradeStoreReply } from "../../core/wire/messages.ts";
+import type { StatusReply, UpgradeStoreReply } from "../../core/wire/generated/messages.ts";
 import type { LevelPorts } from "../files/format.ts";
 
 /** See Client.upgradeStore. */

@@ -11,7 +11,7 @@ import { thinStripes } from "../../core/cluster/capacity/storage.ts";
 import { deadOf, isGone } from "../../core/cluster/map/standing.ts";
 import { HEARTBEAT_MS, STALLED_CHANGE_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
-import { type ClusterMap, NodeState, type ScrubReport, type StatusReply } from "../../core/wire/messages.ts";
+import { type ClusterMap, NodeState, type ScrubReport, type StatusReply } from "../../core/wire/generated/messages.ts";
 import type { Goal } from "./goals.ts";
 import { unfinished, unrepairedDamage } from "./obstacles.ts";
 import { poll } from "./replace.ts";

@@ -13,7 +13,7 @@ import { replicasOf } from "../../core/cluster/map/map.ts";
 import { CHUNK_STALL_MS, CHUNK_STRAGGLE_MS, FREEING_WAIT_MS, RETRY_BASE_MS, RETRY_MAX_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { reaches, Tally, writeNeed } from "../../core/register/quorum.ts";
-import type { Configuration } from "../../core/wire/messages.ts";
+import type { Configuration } from "../../core/wire/generated/messages.ts";
 import type { ChunkStores } from "./chunk-stores.ts";
 
 export interface ChunkToPut {

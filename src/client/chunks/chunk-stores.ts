@@ -11,7 +11,13 @@ import { type OnCached, readStripe } from "../../core/erasure/read-stripe.ts";
 import { CONTROL_CALL_MS, HEDGE_MS, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { BulkClient, CachedFile, Cancel, ChunkRequest, Random, Receipt, Runtime } from "../../core/ports.ts";
 import { type NamedChunk, partsOfId } from "../../core/wire/extents.ts";
-import { type Configuration, NodeState, type RecordStripe, type Release, type Stripe } from "../../core/wire/messages.ts";
+import {
+  type Configuration,
+  NodeState,
+  type RecordStripe,
+  type Release,
+  type Stripe,
+} from "../../core/wire/generated/messages.ts";
 import { isValidStripe, NO_HOLDER, shardName } from "../../core/wire/stripe.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Peers } from "../cluster/peers.ts";

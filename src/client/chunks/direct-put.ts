@@ -21,7 +21,7 @@ import type { Runtime } from "../../core/ports.ts";
 import { reaches, writeNeed } from "../../core/register/quorum.ts";
 import { EventQueue } from "../../core/routing/event-queue.ts";
 import { partsOfId } from "../../core/wire/extents.ts";
-import { type ClusterMap, NodeState, type Stripe } from "../../core/wire/messages.ts";
+import { type ClusterMap, NodeState, type Stripe } from "../../core/wire/generated/messages.ts";
 import { checksumOfShard, digestOfTicket, NO_HOLDER, shardName, TICKET_DIGITS } from "../../core/wire/stripe.ts";
 import { ChunkPut, type ChunkToPut, type StoringChunk } from "./chunk-put.ts";
 import type { ChunkStores } from "./chunk-stores.ts";

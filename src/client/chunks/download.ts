@@ -17,7 +17,7 @@ import { RETRY_BASE_MS, RETRY_MAX_MS, TRANSFER_BUFFER_BYTES_MAX, UNAVAILABLE_TIM
 import type { CachedFile, CacheUse, PinChunk, PinnedBytes } from "../../core/ports.ts";
 import { EventQueue } from "../../core/routing/event-queue.ts";
 import { chunksFrom, type NamedChunk } from "../../core/wire/extents.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 import type { CallerCache } from "./chunk-cache.ts";
 import { CHUNK_HEDGE_MS } from "./chunk-stores.ts";
 import { type DeferredSpan, DownloadWindow } from "./download-window.ts";

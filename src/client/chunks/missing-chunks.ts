@@ -4,7 +4,7 @@ import type { ChunkId, NodeNumber, Path } from "../../core/base/ids.ts";
 import { CONTROL_CALL_MS, SHARDS_ASKED_MAX } from "../../core/limits.ts";
 import { confirmsOf } from "../../core/register/holdings.ts";
 import { chunkId, chunksOf, type VersionExtents } from "../../core/wire/extents.ts";
-import type { Confirm, Stripe } from "../../core/wire/messages.ts";
+import type { Confirm, Stripe } from "../../core/wire/generated/messages.ts";
 import { NO_HOLDER, shardName } from "../../core/wire/stripe.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Peers } from "../cluster/peers.ts";

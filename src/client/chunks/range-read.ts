@@ -20,7 +20,7 @@ import { CHUNK_BYTES_DEFAULT, MIB } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { areIntact, RANGE_BYTES_MAX, RANGE_REQUEST_BYTES_MAX } from "../../core/wire/blocks.ts";
 import type { NamedChunk } from "../../core/wire/extents.ts";
-import type { Blocks, ReadBlocks, Stripe } from "../../core/wire/messages.ts";
+import type { Blocks, ReadBlocks, Stripe } from "../../core/wire/generated/messages.ts";
 import { checksumOfShard, hasUsableShards, isValidStripe, NO_HOLDER, shardBytesOf, shardName } from "../../core/wire/stripe.ts";
 import { askWithHedging } from "../cluster/ask.ts";
 import type { BadCopyReports } from "../cluster/bad-copy-reports.ts";

@@ -23,7 +23,7 @@ import type { Runtime } from "../../core/ports.ts";
 import { reaches, writeNeed } from "../../core/register/quorum.ts";
 import { EventQueue } from "../../core/routing/event-queue.ts";
 import { extentsOf, type NamedChunk, type VersionExtents } from "../../core/wire/extents.ts";
-import type { Extent } from "../../core/wire/messages.ts";
+import type { Extent } from "../../core/wire/generated/messages.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Content } from "../types.ts";
 import { ChunkChooser } from "./chunk-chooser.ts";

@@ -7,7 +7,7 @@ import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
 import { SETTINGS_KNOWN_MS } from "../../core/limits.ts";
 import type { Timers } from "../../core/ports.ts";
-import type { ClusterMap } from "../../core/wire/messages.ts";
+import type { ClusterMap } from "../../core/wire/generated/messages.ts";
 import type { Peers } from "./peers.ts";
 
 /** This process's part of a cache group. Every cache that is filled through its client must follow `generation`. */

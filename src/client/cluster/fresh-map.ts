@@ -6,7 +6,7 @@ import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { RETRY_BASE_MS, RETRY_MAX_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
-import type { Configuration } from "../../core/wire/messages.ts";
+import type { Configuration } from "../../core/wire/generated/messages.ts";
 import { askWithHedging } from "./ask.ts";
 import type { MapHolder } from "./map-holder.ts";
 import type { Router } from "./router.ts";

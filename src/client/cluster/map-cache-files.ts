@@ -6,7 +6,7 @@ import { checkedMap } from "../../core/cluster/levels/check-map.ts";
 import { isNewerMap } from "../../core/cluster/map/map.ts";
 import type { Random } from "../../core/ports.ts";
 import { mapCodec } from "../../core/wire/codec.ts";
-import type { ClusterMap } from "../../core/wire/messages.ts";
+import type { ClusterMap } from "../../core/wire/generated/messages.ts";
 import { type MapCache, needsToken, serversOf } from "./map-cache.ts";
 
 const SUFFIX = ".map.json";

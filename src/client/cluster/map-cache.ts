@@ -1,4 +1,4 @@
-import { type ClusterMap, SecurityMode } from "../../core/wire/messages.ts";
+import { type ClusterMap, SecurityMode } from "../../core/wire/generated/messages.ts";
 
 /** Keeps the newest map of each cluster that this client has used, in case no server address answers later. */
 export interface MapCache {

@@ -23,7 +23,7 @@ import {
 } from "../../core/limits.ts";
 import type { ControlConnection, Grant, LamportCounter, Runtime } from "../../core/ports.ts";
 import { EventQueue } from "../../core/routing/event-queue.ts";
-import type { ClusterMap, Configuration, MapReply, NodeLoad } from "../../core/wire/messages.ts";
+import type { ClusterMap, Configuration, MapReply, NodeLoad } from "../../core/wire/generated/messages.ts";
 import type { ControlServers } from "./control-servers.ts";
 import { DeadServers } from "./dead-servers.ts";
 import { type MapCache, needsToken, serversOf } from "./map-cache.ts";

@@ -1,7 +1,7 @@
 import type { NodeNumber } from "../../core/base/ids.ts";
 import { nodeOf } from "../../core/cluster/map/map.ts";
 import type { Session, SessionDialer } from "../../core/ports.ts";
-import type { AnswerBody, Configuration, RequestBody } from "../../core/wire/messages.ts";
+import type { AnswerBody, Configuration, RequestBody } from "../../core/wire/generated/messages.ts";
 import type { MapHolder } from "./map-holder.ts";
 
 export type AnswerObserver = (node: NodeNumber, answer: AnswerBody) => void;

@@ -5,7 +5,7 @@ import { archivedName } from "../../core/base/register-name.ts";
 import { onlyUser } from "../../core/cluster/user-authors.ts";
 import { RACE_ATTEMPTS_MAX } from "../../core/limits.ts";
 import { isArchived } from "../../core/register/archived.ts";
-import type { Amend } from "../../core/wire/messages.ts";
+import type { Amend } from "../../core/wire/generated/messages.ts";
 import { checkedAttributes, checkedHeaders } from "../check-options.ts";
 import type { LockOptions, VersionId } from "../objects.ts";
 import type { AttributeChanges, ChangeResult, ExpectedVersion, OperationOptions } from "../types.ts";

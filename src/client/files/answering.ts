@@ -8,7 +8,7 @@ import { isNewerMap, replicasOf } from "../../core/cluster/map/map.ts";
 import { isMajority, superNodesOf } from "../../core/cluster/map/supernodes.ts";
 import { DOCTOR_ANSWER_MS, RETRY_MAX_MS } from "../../core/limits.ts";
 import { EventQueue } from "../../core/routing/event-queue.ts";
-import type { NodeHealth } from "../../core/wire/messages.ts";
+import type { NodeHealth } from "../../core/wire/generated/messages.ts";
 import type { ReadPorts } from "./read.ts";
 
 export type IsEnough = (map: ObservedMap, answering: ReadonlySet<NodeNumber>) => boolean;

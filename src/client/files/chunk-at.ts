@@ -4,7 +4,7 @@ import { codeOf, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { refuseSealed } from "../../core/register/sealed.ts";
 import { chunkAt } from "../../core/wire/extents.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 import { readChunk } from "../chunks/download.ts";
 import type { FileChunk, FileVersion, OperationOptions } from "../types.ts";
 import { find, type GetPorts } from "./get.ts";

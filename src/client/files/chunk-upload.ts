@@ -12,7 +12,7 @@ import type { ChunkId, Path } from "../../core/base/ids.ts";
 import { uploadName } from "../../core/base/register-name.ts";
 import { CHUNK_BYTES_MAX, CHUNKS_IN_FLIGHT, CHUNKS_MAX, EXTENTS_MAX, UPLOAD_KEPT_MS } from "../../core/limits.ts";
 import { chunkId, extentsOf, type NamedChunk, ZEROS_INDEX } from "../../core/wire/extents.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 import { checkedOptions } from "../check-options.ts";
 import type { StoringChunk } from "../chunks/chunk-put.ts";
 import type { DownloadPorts } from "../chunks/download.ts";

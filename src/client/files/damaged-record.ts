@@ -6,7 +6,7 @@ import { shellCommand } from "../../core/base/shell.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import { isDamagedEverywhere } from "../../core/register/damaged-head.ts";
-import { type Configuration, Want } from "../../core/wire/messages.ts";
+import { type Configuration, Want } from "../../core/wire/generated/messages.ts";
 import type { Peers } from "../cluster/peers.ts";
 
 /** Whether a read has failed because at least one replica is damaged. */

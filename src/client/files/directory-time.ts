@@ -3,7 +3,7 @@
  * last changed (storage/directory-times.ts). Whichever happened later counts.
  */
 import { US_PER_MS } from "../../core/limits.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 
 /** A header of a marker: its mtime was set after all changes of entries up to this time, in microseconds. */
 export const TIME_SET_AFTER = "x-qdfs-time-set-after";

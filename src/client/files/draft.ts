@@ -15,7 +15,7 @@ import { isInline } from "../../core/register/head.ts";
 import { extentsBytesMax } from "../../core/register/history-room.ts";
 import { refuseSealed } from "../../core/register/sealed.ts";
 import { chunksOf, extentsBytes, type NamedChunk } from "../../core/wire/extents.ts";
-import type { ClusterMap, Version } from "../../core/wire/messages.ts";
+import type { ClusterMap, Version } from "../../core/wire/generated/messages.ts";
 import type { ChunkRead } from "../chunks/download.ts";
 import { isZeros } from "../chunks/zeros.ts";
 import type { ObjectPutOptions } from "../objects.ts";

@@ -7,7 +7,7 @@ import type { PinChunk, PinnedBytes } from "../../core/ports.ts";
 import { archivedCount, fromArchive } from "../../core/register/archived.ts";
 import { isInline } from "../../core/register/head.ts";
 import { isSealed, refuseSealed } from "../../core/register/sealed.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 import { type ByteRange, type DownloadOptions, type DownloadPorts, download } from "../chunks/download.ts";
 import type { ObjectGetOptions } from "../objects.ts";
 import type { GetResult, ReadOptions, ReadResult } from "../types.ts";

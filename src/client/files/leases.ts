@@ -1,6 +1,6 @@
 /** Reads and changes the leases in a file's head (P50). Mounts use this for `flock` and `fcntl`. */
 import type { Path } from "../../core/base/ids.ts";
-import type { Head, SetLease } from "../../core/wire/messages.ts";
+import type { Head, SetLease } from "../../core/wire/generated/messages.ts";
 import { type MutatePorts, mutate } from "./mutate.ts";
 import { type ReadPorts, readStrong } from "./read.ts";
 

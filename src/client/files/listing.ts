@@ -4,7 +4,13 @@ import { type NodeNumber, type Path, parseNodeName } from "../../core/base/ids.t
 import { type NodeSelector, parseNodeSelector } from "../../core/cluster/membership/node-names.ts";
 import { CATALOGUE_BEHIND_MS, LIST_PAGE_MAX, RETRY_MAX_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
-import { type ListEntry, ListKind, type ListReply, type ListRequest, type NameEntry } from "../../core/wire/messages.ts";
+import {
+  type ListEntry,
+  ListKind,
+  type ListReply,
+  type ListRequest,
+  type NameEntry,
+} from "../../core/wire/generated/messages.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";
 import type { ListOptions } from "../types.ts";

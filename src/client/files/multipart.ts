@@ -31,7 +31,7 @@ import { headAlone, isLive } from "../../core/register/head.ts";
 import { refuseSealed, SEALED } from "../../core/register/sealed.ts";
 import { headCodec } from "../../core/wire/codec.ts";
 import { chunkCountOf, sizedExtents, sliceOf, type VersionExtents } from "../../core/wire/extents.ts";
-import type { NamePage, Version } from "../../core/wire/messages.ts";
+import type { NamePage, Version } from "../../core/wire/generated/messages.ts";
 import { upload } from "../chunks/upload.ts";
 import type { NamesOptions, ObjectAttributes } from "../objects.ts";
 import type { Content, PutOptions, PutResult } from "../types.ts";

@@ -26,7 +26,15 @@ import type { Runtime } from "../../core/ports.ts";
 import type { HeardCounter } from "../../core/register/heard-counter.ts";
 import { Tally, writeNeed } from "../../core/register/quorum.ts";
 import { EventQueue } from "../../core/routing/event-queue.ts";
-import type { Configuration, Mutate, Mutated, OperationId, Outcome, Precondition, Version } from "../../core/wire/messages.ts";
+import type {
+  Configuration,
+  Mutate,
+  Mutated,
+  OperationId,
+  Outcome,
+  Precondition,
+  Version,
+} from "../../core/wire/generated/messages.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Peers } from "../cluster/peers.ts";
 import type { Router } from "../cluster/router.ts";

@@ -1,4 +1,4 @@
-import { Kind, type Version } from "../../core/wire/messages.ts";
+import { Kind, type Version } from "../../core/wire/generated/messages.ts";
 import type { PutOptions } from "../types.ts";
 
 type VersionAttributes = PutOptions & Partial<Pick<Version, "headers" | "fileId">>;

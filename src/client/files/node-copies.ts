@@ -8,7 +8,7 @@ import { configurationOf, partitionOf } from "../../core/cluster/map/map.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import { isAbsent } from "../../core/register/ballot.ts";
 import { headCodec } from "../../core/wire/codec.ts";
-import { type Held, type ListEntry, Want } from "../../core/wire/messages.ts";
+import { type Held, type ListEntry, Want } from "../../core/wire/generated/messages.ts";
 import type { ReadPorts } from "./read.ts";
 
 /** The number of files about which the DataNode is asked at a time. */

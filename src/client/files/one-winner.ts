@@ -11,7 +11,7 @@ import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { isMarker, isRegisterName, markerOf, unmarked } from "../../core/base/register-name.ts";
 import type { Runtime } from "../../core/ports.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 import type { VersionId } from "../objects.ts";
 import { unlessRaceLost } from "./rename-steps.ts";
 

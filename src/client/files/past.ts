@@ -7,7 +7,14 @@ import type { Path } from "../../core/base/ids.ts";
 import { isMarker, markerOf } from "../../core/base/register-name.ts";
 import { FILES_IN_FLIGHT } from "../../core/limits.ts";
 import { lastNumber } from "../../core/register/archived.ts";
-import { type Head, Kind, type ListEntry, type NameEntry, type NamePage, type Version } from "../../core/wire/messages.ts";
+import {
+  type Head,
+  Kind,
+  type ListEntry,
+  type NameEntry,
+  type NamePage,
+  type Version,
+} from "../../core/wire/generated/messages.ts";
 import type { NamesOptions } from "../objects.ts";
 import type { ListOptions } from "../types.ts";
 import { type ReadPorts, readStrong } from "./read.ts";

@@ -13,7 +13,7 @@ import { lastingHeaders } from "../../core/register/file-attributes.ts";
 import { fileIdOf } from "../../core/register/file-id.ts";
 import { refuseSealed } from "../../core/register/sealed.ts";
 import type { NamedChunk } from "../../core/wire/extents.ts";
-import { Kind, type Version } from "../../core/wire/messages.ts";
+import { Kind, type Version } from "../../core/wire/generated/messages.ts";
 import { readChunk } from "../chunks/download.ts";
 import { chunkSizeFor } from "../chunks/upload.ts";
 import type { ObjectPutOptions } from "../objects.ts";

@@ -1,7 +1,7 @@
 import { QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { attributesChecksum } from "../../core/register/file-attributes.ts";
-import type { Precondition, Version } from "../../core/wire/messages.ts";
+import type { Precondition, Version } from "../../core/wire/generated/messages.ts";
 import type { ObjectPutOptions } from "../objects.ts";
 import type { ExpectedVersion } from "../types.ts";
 

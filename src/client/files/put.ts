@@ -4,7 +4,7 @@ import { nodeName, type Path } from "../../core/base/ids.ts";
 import { formatDuration } from "../../core/base/units.ts";
 import { type Feature, hasFeature } from "../../core/cluster/levels/features.ts";
 import { FILE_BYTES_MAX, METADATA_BYTES_MAX } from "../../core/limits.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 import { checkedHeaders } from "../check-options.ts";
 import { type UploadedContent, type UploadPorts, upload } from "../chunks/upload.ts";
 import type { ObjectPutOptions } from "../objects.ts";

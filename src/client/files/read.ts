@@ -21,7 +21,7 @@ import {
   type RequestBody,
   type Version,
   Want,
-} from "../../core/wire/messages.ts";
+} from "../../core/wire/generated/messages.ts";
 import { askWithHedging } from "../cluster/ask.ts";
 import type { BadCopyReports } from "../cluster/bad-copy-reports.ts";
 import type { CacheGroup } from "../cluster/cache-group.ts";

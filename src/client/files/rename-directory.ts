@@ -17,7 +17,7 @@ import { ROOT } from "../../core/base/path.ts";
 import { checkedName, directoriesAbove, isMarker, isRegisterName, markerOf, unmarked } from "../../core/base/register-name.ts";
 import { FILES_IN_FLIGHT, LIST_PAGE_MAX, RACE_ATTEMPTS_MAX, RETRY_BASE_MS, RETRY_MAX_MS } from "../../core/limits.ts";
 import { asNewFile, claimIdOf, fileIdOf, isMoving } from "../../core/register/file-id.ts";
-import type { NamePage, NamesRequest, Version } from "../../core/wire/messages.ts";
+import type { NamePage, NamesRequest, Version } from "../../core/wire/generated/messages.ts";
 import type { ObjectMoveDirectoryOptions } from "../objects.ts";
 import { endOfMs, hasNewerEntries, TIME_SET_AFTER, timeOfUs } from "./directory-time.ts";
 import { requireFeature } from "./format.ts";

@@ -8,7 +8,7 @@ import type { Path } from "../../core/base/ids.ts";
 import { isMarker } from "../../core/base/register-name.ts";
 import { RACE_ATTEMPTS_MAX } from "../../core/limits.ts";
 import { fileIdOf } from "../../core/register/file-id.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 import { IF_ABSENT, ifCurrent, isSameVersion, type MoveSteps, unlessRaceLost } from "./rename-steps.ts";
 import { versionsOf } from "./versions.ts";
 

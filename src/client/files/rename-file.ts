@@ -10,7 +10,7 @@ import { nodeName, type Path } from "../../core/base/ids.ts";
 import { serversWithout } from "../../core/cluster/levels/store-level.ts";
 import { RACE_ATTEMPTS_MAX } from "../../core/limits.ts";
 import { claimIdOf, withoutClaim } from "../../core/register/file-id.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 import type { ObjectMoveOptions } from "../objects.ts";
 import type { ChangeResult } from "../types.ts";
 import { featureOfName, requireFeature } from "./format.ts";

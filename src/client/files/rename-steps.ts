@@ -7,7 +7,7 @@ import type { Path } from "../../core/base/ids.ts";
 import { formatDuration } from "../../core/base/units.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
 import { claimIdOf } from "../../core/register/file-id.ts";
-import type { Claim, Precondition, Version } from "../../core/wire/messages.ts";
+import type { Claim, Precondition, Version } from "../../core/wire/generated/messages.ts";
 import type { ObjectMoveDirectoryOptions, VersionId } from "../objects.ts";
 import type { LevelPorts } from "./format.ts";
 import { type MutatePorts, type Mutation, type MutationDone, mutate } from "./mutate.ts";

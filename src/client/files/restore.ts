@@ -4,7 +4,7 @@ import { typedName } from "../../core/base/path.ts";
 import { archivedName } from "../../core/base/register-name.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { OPERATION_BUDGET_MS } from "../../core/limits.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 import type { ChangeOptions, ChangeResult, RemoveOptions, RestoreResult } from "../types.ts";
 import { change } from "./change.ts";
 import { copy } from "./copy.ts";

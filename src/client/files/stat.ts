@@ -6,7 +6,7 @@ import { fromArchive } from "../../core/register/archived.ts";
 import { compareBallots, isAbsent } from "../../core/register/ballot.ts";
 import { headCodec } from "../../core/wire/codec.ts";
 import { chunkCountOf } from "../../core/wire/extents.ts";
-import { type Ballot, type Configuration, type Version, Want } from "../../core/wire/messages.ts";
+import { type Ballot, type Configuration, type Version, Want } from "../../core/wire/generated/messages.ts";
 import type { ReadFacts, ReadOptions } from "../types.ts";
 import { ageOf, type ReadPorts, readEventual, readStrong, versionIn } from "./read.ts";
 import { whereKept } from "./versions.ts";

@@ -8,7 +8,7 @@ import { isOperatingFailure, lostRace, messageOf } from "../../core/base/errors.
 import type { Path } from "../../core/base/ids.ts";
 import { uploadName } from "../../core/base/register-name.ts";
 import { isLive } from "../../core/register/head.ts";
-import type { Precondition } from "../../core/wire/messages.ts";
+import type { Precondition } from "../../core/wire/generated/messages.ts";
 import { change } from "./change.ts";
 import type { LevelPorts } from "./format.ts";
 import { type MutatePorts, mutate } from "./mutate.ts";

@@ -8,7 +8,7 @@ import { onlyUser } from "../../core/cluster/user-authors.ts";
 import { FILES_IN_FLIGHT } from "../../core/limits.ts";
 import { archivedBelow, archivedCount, fromArchive, isArchived, archivedAt as numberAt } from "../../core/register/archived.ts";
 import { isLive, keptVersion } from "../../core/register/head.ts";
-import type { Head, Version } from "../../core/wire/messages.ts";
+import type { Head, Version } from "../../core/wire/generated/messages.ts";
 import type { DiscardOptions, VersionId } from "../objects.ts";
 import type { ChangeResult, HeadOptions, VersionsOptions } from "../types.ts";
 import { type LevelPorts, requireFeature } from "./format.ts";

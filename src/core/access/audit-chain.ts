@@ -10,7 +10,7 @@
  *   {"time":"…","removed":16}                               the files with batches up to 16 were removed to save space
  */
 import { createHash } from "node:crypto";
-import type { Seal } from "../wire/messages.ts";
+import type { Seal } from "../wire/generated/messages.ts";
 
 const SEAL = /^{"batch":(\d+),"after":"([0-9a-f]{64}|)","hash":"([0-9a-f]{64})"}$/;
 const ANCHOR = /^{"time":"([^"]+)","anchor":"([^"]+)","batch":(\d+),"hash":"([0-9a-f]{64})"}$/;

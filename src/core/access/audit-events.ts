@@ -4,8 +4,8 @@ import { codeOf } from "../base/errors.ts";
 import { BACKUP_RUNS, bucketName, isMirror, isUpload, isWebhook } from "../base/register-name.ts";
 import { claimedAuthor } from "../cluster/user-authors.ts";
 import type { AuditEvent, Caller } from "../ports.ts";
-import type { Mutate } from "../wire/messages.ts";
-import { type AnswerBody, type RequestBody, Want } from "../wire/messages.ts";
+import type { Mutate } from "../wire/generated/messages.ts";
+import { type AnswerBody, type RequestBody, Want } from "../wire/generated/messages.ts";
 import { summaryOfSettings } from "./audit-values.ts";
 import { changeIn, kindOf } from "./table.ts";
 

@@ -15,7 +15,7 @@ import { isoTime } from "../base/units.ts";
 import { authorFor } from "../cluster/user-authors.ts";
 import { PATH_BYTES_MAX } from "../limits.ts";
 import type { AuditEvent, AuditFiles, Caller, Cancel, Runtime } from "../ports.ts";
-import type { AuditedRequests, AuditPage, AuditRequest, Seal } from "../wire/messages.ts";
+import type { AuditedRequests, AuditPage, AuditRequest, Seal } from "../wire/generated/messages.ts";
 import { anchorLine, Batch, BEGINNING, lastSealIn, removedLine } from "./audit-chain.ts";
 import { type AuditEntry, lineOf } from "./audit-entry.ts";
 import { GatheredReads } from "./audit-reads.ts";

@@ -11,8 +11,8 @@ import { superNodeName } from "../cluster/map/supernodes.ts";
 import { formatQuorum } from "../cluster/quorum/quorum-spec.ts";
 import type { AuditEvent, Caller } from "../ports.ts";
 import { type AnswerOf, type CallName, methodOf, type RequestOf } from "../wire/calls.ts";
+import type { AddAccountRequest, ClusterMap } from "../wire/generated/messages.ts";
 import { type PagedCall, taggedPages } from "../wire/known-pages.ts";
-import type { AddAccountRequest, ClusterMap } from "../wire/messages.ts";
 import { withAuditEvent } from "./audit-events.ts";
 import { ADMINS, DATANODES, EDITORS, READERS, roleRefusalOf, SUPERNODES, WRITERS } from "./table.ts";
 

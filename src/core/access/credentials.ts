@@ -7,7 +7,7 @@
  */
 import { createPrivateKey, type KeyObject } from "node:crypto";
 import type { Credentials } from "../ports.ts";
-import type { ClusterMap } from "../wire/messages.ts";
+import type { ClusterMap } from "../wire/generated/messages.ts";
 import { isSigned, keyIdOf, publicPartOf, type ServerKeys } from "./keys.ts";
 import { checkSignature } from "./map-signature.ts";
 import { Prover, proofNaming } from "./proof.ts";

@@ -2,7 +2,7 @@
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { SECRET_ACCOUNT } from "../cluster/accounts.ts";
 import type { Random, Runtime } from "../ports.ts";
-import type { Account, ClusterMap, Security, SecurityMode } from "../wire/messages.ts";
+import type { Account, ClusterMap, Security, SecurityMode } from "../wire/generated/messages.ts";
 import { makeCaCertificate, makeServerCertificate } from "./certificates.ts";
 import { adminSeedOf } from "./cluster-secret.ts";
 import { keyFromSeed, newTlsKey, pemOf, publicPartOf, SEED_BYTES } from "./keys.ts";

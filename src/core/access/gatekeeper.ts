@@ -11,8 +11,8 @@ import { type NodeNumber, parseNodeName } from "../base/ids.ts";
 import { BoundedCache } from "../base/memory/bounded-cache.ts";
 import { validUntilMs } from "../cluster/time/expired-accounts.ts";
 import type { Caller, Clock, Gate, Grant, ProvedKey } from "../ports.ts";
-import type { ClusterMap } from "../wire/messages.ts";
-import { type Account, type Security, SecurityMode } from "../wire/messages.ts";
+import type { ClusterMap } from "../wire/generated/messages.ts";
+import { type Account, type Security, SecurityMode } from "../wire/generated/messages.ts";
 import { AnonymousCallers } from "./anonymous-callers.ts";
 import type { AuditLog } from "./audit-log.ts";
 import {

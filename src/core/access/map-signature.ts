@@ -9,7 +9,7 @@ import { createHash } from "node:crypto";
 import { NO_BYTES } from "../base/bytes.ts";
 import { QdfsError } from "../base/errors.ts";
 import { mapCodec } from "../wire/codec.ts";
-import type { ClusterMap, MapSignature } from "../wire/messages.ts";
+import type { ClusterMap, MapSignature } from "../wire/generated/messages.ts";
 import { StrictReader } from "../wire/strict-reader.ts";
 
 /** Field 1000 of ClusterMap, with the wire type of a message. */

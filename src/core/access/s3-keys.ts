@@ -10,7 +10,7 @@ import { assert } from "../base/errors.ts";
 import { DAY_MS } from "../base/units.ts";
 import { validUntilMs } from "../cluster/time/expired-accounts.ts";
 import type { Random } from "../ports.ts";
-import type { Account, S3Key, SigningKey } from "../wire/messages.ts";
+import type { Account, S3Key, SigningKey } from "../wire/generated/messages.ts";
 import { NONCE_BYTES, sealText, unsealText } from "./sealing.ts";
 
 /** A presigned URL is valid for up to seven days, and signed with the key of the day on which it was made. */

@@ -4,7 +4,7 @@
  * its own signature, so a compromised DataNode cannot force another one to shut down.
  */
 import { createPrivateKey } from "node:crypto";
-import type { HeardDisk } from "../wire/messages.ts";
+import type { HeardDisk } from "../wire/generated/messages.ts";
 import { isSigned, publicPartOf, signatureOf } from "./keys.ts";
 
 /** If a disk loses only the commits of its last tenth of a second, there may be no proof of that. */

@@ -21,7 +21,7 @@ import { shellCommand } from "../base/shell.ts";
 import { USERS_ACCOUNT } from "../cluster/accounts.ts";
 import { authorFor } from "../cluster/user-authors.ts";
 import type { Caller, Clock, Grant, OpenedChunk } from "../ports.ts";
-import type { Claim, Mutate, RequestBody } from "../wire/messages.ts";
+import type { Claim, Mutate, RequestBody } from "../wire/generated/messages.ts";
 import { fitsTicket, isShardName } from "../wire/stripe.ts";
 
 export const READERS = ["reader", "editor", "writer", "admin", "gateway", "datanode", "supernode"] as const;

@@ -5,7 +5,7 @@ import { nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
 import { andList } from "../base/text.ts";
 import { ACCOUNTS_MAX } from "../limits.ts";
-import { type Account, type ClusterMap, type Insecure, type Node, SecurityMode, Standing } from "../wire/messages.ts";
+import { type Account, type ClusterMap, type Insecure, type Node, SecurityMode, Standing } from "../wire/generated/messages.ts";
 import { standingOf } from "./map/standing.ts";
 import { validUntilMs } from "./time/expired-accounts.ts";
 

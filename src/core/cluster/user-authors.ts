@@ -1,5 +1,5 @@
 /** How versions, policies and the audit log name the S3 user for whom a gateway has made a change. */
-import type { Mutate } from "../wire/messages.ts";
+import type { Mutate } from "../wire/generated/messages.ts";
 import { isRootAccount, USERS_ACCESS_KEY_PREFIX, USERS_ACCOUNT } from "./accounts.ts";
 
 const PREFIX = "user:";

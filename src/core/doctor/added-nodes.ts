@@ -2,7 +2,7 @@
 import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
 import { placeable } from "../cluster/map/standing.ts";
-import type { ClusterMap, Node } from "../wire/messages.ts";
+import type { ClusterMap, Node } from "../wire/generated/messages.ts";
 import { drain } from "./disk-advice.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import type { Observations } from "./observations.ts";

@@ -4,7 +4,7 @@ import { formatSize } from "../base/units.ts";
 import { evenFitBytes, fillingOf, fitWeights, type PerNode, weightOfSize } from "../cluster/capacity/weights.ts";
 import { hostOf } from "../cluster/map/placement.ts";
 import { placeable } from "../cluster/map/standing.ts";
-import type { ClusterMap, Node } from "../wire/messages.ts";
+import type { ClusterMap, Node } from "../wire/generated/messages.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import { ledStatus, type Observations } from "./observations.ts";
 

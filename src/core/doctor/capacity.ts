@@ -2,7 +2,7 @@
 
 import { nodeName } from "../base/ids.ts";
 import { formatSize } from "../base/units.ts";
-import type { NodeStatus } from "../wire/messages.ts";
+import type { NodeStatus } from "../wire/generated/messages.ts";
 
 /** What to tell the operator. Undefined: the DataNode is within its capacity. */
 export function formatOverCapacity({ node, usedBytes, capacityBytes }: NodeStatus): string | undefined {

@@ -3,7 +3,7 @@
 import { formatDuration, formatMany } from "../base/units.ts";
 import { replicasOf } from "../cluster/map/map.ts";
 import { standingOf } from "../cluster/map/standing.ts";
-import { Standing } from "../wire/messages.ts";
+import { Standing } from "../wire/generated/messages.ts";
 import { drainCancellation } from "./disk-advice.ts";
 import { awayIn } from "./exposure.ts";
 import { type DoctorFinding, finding } from "./finding.ts";

@@ -6,7 +6,7 @@ import { alarmAbout } from "../cluster/health/alarm.ts";
 import { hostOf } from "../cluster/map/hosts.ts";
 import { nodeOf } from "../cluster/map/map.ts";
 import { looksLikePauses, machineOf, middleOf } from "../cluster/time/agreement.ts";
-import { ClockState } from "../wire/messages.ts";
+import { ClockState } from "../wire/generated/messages.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import type { Observations, ServerAnswer, ServerObservation } from "./observations.ts";
 

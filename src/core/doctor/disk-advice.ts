@@ -15,7 +15,7 @@ import { distinctSets } from "../cluster/map/replica-sets.ts";
 import { hasOnlyCopies, losesWrites, placeable, standingOf } from "../cluster/map/standing.ts";
 import { canDrain } from "../cluster/membership/replacement.ts";
 import { REPLICAS_DEFAULT } from "../cluster/quorum/quorum-spec.ts";
-import { type Node, NodeState, Standing } from "../wire/messages.ts";
+import { type Node, NodeState, Standing } from "../wire/generated/messages.ts";
 import { directoryOf, helmUpgrade, isListed, wayOf } from "./launch.ts";
 import { otherPortOf } from "./other-port.ts";
 

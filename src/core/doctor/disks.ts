@@ -4,7 +4,7 @@ import { shellQuote } from "../base/shell.ts";
 import { oneLine } from "../base/text.ts";
 import { type DiskFault, type DiskProblem, formatDiskProblem } from "../cluster/health/disk-problem.ts";
 import { holdsAddress } from "../cluster/membership/replacement.ts";
-import type { ClusterMap } from "../wire/messages.ts";
+import type { ClusterMap } from "../wire/generated/messages.ts";
 import { type DoctorFinding, finding, nodeList } from "./finding.ts";
 import type { Observations } from "./observations.ts";
 

@@ -11,7 +11,7 @@ import { shardHoldersOf, spareShardsOf } from "../cluster/capacity/storage.ts";
 import { type ObservedMap, writableWith } from "../cluster/health/health.ts";
 import { configurationOf, replicasOf } from "../cluster/map/map.ts";
 import { reaches, readNeed } from "../register/quorum.ts";
-import type { ClusterMap, Configuration, StatusReply } from "../wire/messages.ts";
+import type { ClusterMap, Configuration, StatusReply } from "../wire/generated/messages.ts";
 
 /** Partitions, grouped by what happens to their files. */
 export interface Outcome {

@@ -10,7 +10,7 @@ import { reportsRefusedFiles } from "../cluster/health/refused-files.ts";
 import { deadOf } from "../cluster/map/standing.ts";
 import { isLeaderless, superNodeName } from "../cluster/map/supernodes.ts";
 import { upIn } from "../cluster/map/up-nodes.ts";
-import { type ClusterMap, NodeState, type NodeStatus, type StatusReply } from "../wire/messages.ts";
+import { type ClusterMap, NodeState, type NodeStatus, type StatusReply } from "../wire/generated/messages.ts";
 import { awayIn, outcomeOf } from "./exposure.ts";
 import { nodeList, type Severity } from "./finding.ts";
 import { isListed } from "./launch.ts";

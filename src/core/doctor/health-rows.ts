@@ -4,7 +4,7 @@ import { nodeName } from "../base/ids.ts";
 import { formatCount } from "../base/units.ts";
 import { STATE_NAMES } from "../cluster/health/state-names.ts";
 import { isMajority } from "../cluster/map/supernodes.ts";
-import { NodeState } from "../wire/messages.ts";
+import { NodeState } from "../wire/generated/messages.ts";
 import { exposures, hasLastShards, hostExposures, LAST_SHARDS, type Outcome } from "./exposure.ts";
 import {
   answering,

@@ -1,7 +1,7 @@
 /** Findings about the ports of gateways: plain HTTP, and certificates that clients refuse or soon will. */
 import { formatAddress, formatDuration, formatTime, isLoopback } from "../base/units.ts";
 import type { ObservedMap } from "../cluster/health/health.ts";
-import type { GatewayPort } from "../wire/messages.ts";
+import type { GatewayPort } from "../wire/generated/messages.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import { helmUpgrade, wayOf } from "./launch.ts";
 import type { Observations } from "./observations.ts";

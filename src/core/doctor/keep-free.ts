@@ -3,7 +3,7 @@ import { nodeName } from "../base/ids.ts";
 import { formatSize } from "../base/units.ts";
 import { bytesBeforePurging } from "../cluster/capacity/headroom.ts";
 import { KEEP_FREE_PERCENT_DEFAULT, SMALL_TRASH_SHARE, shortfallBytes } from "../cluster/capacity/keep-free.ts";
-import type { NodeStatus } from "../wire/messages.ts";
+import type { NodeStatus } from "../wire/generated/messages.ts";
 import { serverCommandOf } from "./disk-advice.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import type { Observations } from "./observations.ts";

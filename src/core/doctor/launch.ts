@@ -7,7 +7,7 @@ import { groupBy } from "../base/group-by.ts";
 import { shellCommand } from "../base/shell.ts";
 import type { ObservedMap } from "../cluster/health/health.ts";
 import { hostOf } from "../cluster/map/hosts.ts";
-import type { Launch } from "../wire/messages.ts";
+import type { Launch } from "../wire/generated/messages.ts";
 
 /** The units that run one role each. The others run all servers of their machine. */
 const ROLE_UNITS = { datanode: "qdfs-datanode", supernode: "qdfs-supernode" } as const;

@@ -13,7 +13,7 @@ import type { ObservedMap } from "../cluster/health/health.ts";
 import type { MirrorStatus } from "../cluster/health/mirror-status.ts";
 import type { Fork } from "../cluster/map/fork.ts";
 import { isLeaderless } from "../cluster/map/supernodes.ts";
-import type { Account, ClockReport, GatewayPort, StatusReply } from "../wire/messages.ts";
+import type { Account, ClockReport, GatewayPort, StatusReply } from "../wire/generated/messages.ts";
 
 /** The answer of one server that was asked directly. */
 export interface ServerAnswer {

@@ -1,7 +1,7 @@
 /** Advice for a local store on another port than the default must name that port, or it would change the store at the default. */
 import { isAddress, isLoopback, parseAddress, SUPERNODE_PORT } from "../base/units.ts";
 import { isOpen } from "../cluster/accounts.ts";
-import type { ClusterMap } from "../wire/messages.ts";
+import type { ClusterMap } from "../wire/generated/messages.ts";
 
 /** The port of the first SuperNode, if all of them listen on loopback, and none on the default port. */
 export function otherPortOf({ supernodes }: Pick<ClusterMap, "supernodes">): number | undefined {

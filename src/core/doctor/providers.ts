@@ -1,6 +1,6 @@
 /** Findings about the OpenID Connect providers of the gateways. */
 import { oneLine } from "../base/text.ts";
-import type { GatewayPort } from "../wire/messages.ts";
+import type { GatewayPort } from "../wire/generated/messages.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import { formatPort, runningGateways } from "./https.ts";
 import type { Observations } from "./observations.ts";

@@ -7,7 +7,7 @@ import { formatMany } from "../base/units.ts";
 import { newestBackup, targetWords } from "../cluster/health/backup-status.ts";
 import { ONLY_SALVAGE_HELPS } from "../cluster/map/salvage.ts";
 import { hasOnlyCopies } from "../cluster/map/standing.ts";
-import type { Alarm } from "../wire/messages.ts";
+import type { Alarm } from "../wire/generated/messages.ts";
 import { lastResortHints } from "./disk-advice.ts";
 import { DOCTOR_EXAMPLES_MAX, type DoctorFinding, finding } from "./finding.ts";
 import type { Observations } from "./observations.ts";

@@ -16,7 +16,7 @@ import { fittingCode, riskOf } from "../cluster/capacity/storage-plan.ts";
 import { lacksShards } from "../cluster/health/health.ts";
 import { deadOf, isGone, placeable, standingOf } from "../cluster/map/standing.ts";
 import { MIB } from "../limits.ts";
-import { Standing } from "../wire/messages.ts";
+import { Standing } from "../wire/generated/messages.ts";
 import { addition, drainCancellation } from "./disk-advice.ts";
 import { awayIn } from "./exposure.ts";
 import { type DoctorFinding, finding, nodeList } from "./finding.ts";

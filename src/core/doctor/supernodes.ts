@@ -21,7 +21,7 @@ import {
   superNodesOf,
 } from "../cluster/map/supernodes.ts";
 import { machinesIn, nodesOn } from "../cluster/membership/machines.ts";
-import type { ClusterMap } from "../wire/messages.ts";
+import type { ClusterMap } from "../wire/generated/messages.ts";
 import { outcomeOf } from "./exposure.ts";
 import { type DoctorFinding, finding, recovery, superNodeStart } from "./finding.ts";
 import { isListed, managedStart, packagedSuperNode, wayOf } from "./launch.ts";

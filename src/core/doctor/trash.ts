@@ -4,7 +4,7 @@ import { shellCommand } from "../base/shell.ts";
 import { formatSize } from "../base/units.ts";
 import { formatTrashReach } from "../cluster/retention/retention.ts";
 import { FREE_BYTES_MIN, rewriteRoomBytes } from "../limits.ts";
-import type { NodeStatus } from "../wire/messages.ts";
+import type { NodeStatus } from "../wire/generated/messages.ts";
 import { moreRoom, serverCommandOf } from "./disk-advice.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import type { BucketTrash, Observations } from "./observations.ts";

@@ -2,7 +2,7 @@
 
 import { checksumOf, sha256 } from "../base/checksum.ts";
 import { type AllocateBytes, newBytes } from "../base/memory/buffer-pool.ts";
-import type { Stripe } from "../wire/messages.ts";
+import type { Stripe } from "../wire/generated/messages.ts";
 import { NO_HOLDER, shardBytesOf } from "../wire/stripe.ts";
 import { encodeParity } from "./reed-solomon.ts";
 

@@ -3,7 +3,7 @@
  * its own memory, so callers copy their bytes there in tiles that are small enough to stay in the CPU's cache.
  */
 import { times } from "./field.ts";
-import { KERNEL_MODULE } from "./kernel-module.ts";
+import { KERNEL_MODULE } from "./generated/kernel-module.ts";
 
 const TABLE_BYTES = 32;
 /** The memory begins with a table for each factor. A caller may use all of the rest, and must expect old bytes in it. */

@@ -9,7 +9,7 @@ import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../base/errors
 import type { ChunkId } from "../base/ids.ts";
 import type { CachedFile, ChunkRequest, Timers } from "../ports.ts";
 import { EventQueue } from "../routing/event-queue.ts";
-import type { Stripe } from "../wire/messages.ts";
+import type { Stripe } from "../wire/generated/messages.ts";
 import { shardBytesOf } from "../wire/stripe.ts";
 import { decodeData } from "./reed-solomon.ts";
 

@@ -5,7 +5,7 @@
  */
 import type { Path } from "../base/ids.ts";
 import type { Erasure } from "../datanode-ports.ts";
-import type { Ballot } from "../wire/messages.ts";
+import type { Ballot } from "../wire/generated/messages.ts";
 import { ABSENT, compareBallots, highestBallot, isAbsent } from "./ballot.ts";
 import type { BallotCounter } from "./counter.ts";
 import { NOTHING_ERASED } from "./erased.ts";

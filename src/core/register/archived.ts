@@ -5,7 +5,7 @@
  */
 import { NO_BYTES } from "../base/bytes.ts";
 import { checksumOf } from "../base/checksum.ts";
-import { type Head, Kind, type Older, type Version } from "../wire/messages.ts";
+import { type Head, Kind, type Older, type Version } from "../wire/generated/messages.ts";
 
 /** The highest number that a version of the file ever had. No number is assigned twice (I3). */
 export function lastNumber({ current, older }: Head): number {

@@ -1,5 +1,5 @@
 import type { NodeNumber } from "../base/ids.ts";
-import type { Configuration } from "../wire/messages.ts";
+import type { Configuration } from "../wire/generated/messages.ts";
 import { reaches, readNeed, type Tally } from "./quorum.ts";
 
 /** Chooses the replicas for a read or a phase 1: R of every set, best first, and more if some fail or are late. */

@@ -1,6 +1,6 @@
 /** The attributes of a version that can change in place. Pure. */
 import { withoutLock } from "../cluster/retention/locks.ts";
-import type { SetAttributes, Version } from "../wire/messages.ts";
+import type { SetAttributes, Version } from "../wire/generated/messages.ts";
 
 export const NS_PER_MS = 1_000_000;
 

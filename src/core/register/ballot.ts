@@ -1,5 +1,5 @@
 /** Ballots are (configuration, counter, node), compared in that order. Absent is the lowest ballot. */
-import type { Ballot } from "../wire/messages.ts";
+import type { Ballot } from "../wire/generated/messages.ts";
 
 /** The ballot of a file that was never written; it counts as chosen. */
 export const ABSENT: Ballot = { configuration: 0, counter: 0, node: 0 };

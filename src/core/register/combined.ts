@@ -11,7 +11,7 @@
  * before was chosen. But the bytes of the combined versions are nowhere yet. So they are sent with the accept. The head says how
  * many such versions there are. Whoever settles the head finds them there, and sends their bytes again (P6).
  */
-import type { Head, Version } from "../wire/messages.ts";
+import type { Head, Version } from "../wire/generated/messages.ts";
 import { isInline } from "./head.ts";
 
 /** The versions whose inline bytes an accept of this head must contain, newest first. */

@@ -1,6 +1,6 @@
 /** Decides whether a register is damaged beyond repair. Pure. */
 import { readableHead } from "../wire/codec.ts";
-import type { Held } from "../wire/messages.ts";
+import type { Held } from "../wire/generated/messages.ts";
 import { ABSENT, compareBallots, highestBallot, isAbsent, sameBallot } from "./ballot.ts";
 
 type Copy = Pick<Held, "ballot" | "head">;

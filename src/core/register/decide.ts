@@ -9,7 +9,7 @@
 
 import type { ErrorCode } from "../base/errors.ts";
 import { isArchivedName } from "../base/register-name.ts";
-import type { Head, Mutate, Outcome, Precondition, Version } from "../wire/messages.ts";
+import type { Head, Mutate, Outcome, Precondition, Version } from "../wire/generated/messages.ts";
 import { attributesChecksum } from "./file-attributes.ts";
 import { isLive, newestStamp, sameOperation } from "./head.ts";
 import { passesFence } from "./leases.ts";

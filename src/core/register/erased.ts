@@ -10,7 +10,7 @@
  */
 import type { Path } from "../base/ids.ts";
 import type { Erasure } from "../datanode-ports.ts";
-import { type AnswerBody, type Ballot, type Head, type RequestBody, Want } from "../wire/messages.ts";
+import { type AnswerBody, type Ballot, type Head, type RequestBody, Want } from "../wire/generated/messages.ts";
 import { ABSENT, highestBallot, sameBallot } from "./ballot.ts";
 import { newestStamp } from "./head.ts";
 

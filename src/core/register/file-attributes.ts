@@ -1,6 +1,6 @@
 /** The attributes that a file keeps when its content is changed through a mount or by `patch`. */
 import { checksumOf } from "../base/checksum.ts";
-import type { Version } from "../wire/messages.ts";
+import type { Version } from "../wire/generated/messages.ts";
 
 /** The headers that survive a change of content. The others describe the bytes of one version, lock it, or make it public. */
 export const LASTING_HEADERS = [

@@ -1,5 +1,5 @@
 /** What a version says about its file as a whole: which file it is, and whether it is being moved (P47). */
-import type { Version } from "../wire/messages.ts";
+import type { Version } from "../wire/generated/messages.ts";
 
 /** The file's ID: 16 hex digits that stay the same when the file is moved, or changed by puts that pass the ID on. */
 export function fileIdOf({

@@ -18,7 +18,7 @@
  * in full.
  */
 import type { NodeNumber } from "../base/ids.ts";
-import type { Configuration } from "../wire/messages.ts";
+import type { Configuration } from "../wire/generated/messages.ts";
 
 export function mayFold({ sets }: Configuration, self: NodeNumber): boolean {
   const [set] = sets;

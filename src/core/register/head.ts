@@ -1,6 +1,6 @@
 /** The head of a file holds its current version, its history and its recent operations. decide.ts computes the next head. */
 
-import { type Head, Kind, type OperationId, type Version } from "../wire/messages.ts";
+import { type Head, Kind, type OperationId, type Version } from "../wire/generated/messages.ts";
 
 /**
  * The head of a file that was never written, or was erased. `forgotten` comes from the answers of replicas without the file

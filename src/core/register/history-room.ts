@@ -3,7 +3,7 @@
 import { HEAD_BYTES_MAX, KEEP_VERSIONS_DEFAULT, KIB } from "../limits.ts";
 import { headCodec } from "../wire/codec.ts";
 import { extentsBytes } from "../wire/extents.ts";
-import type { Head, Version } from "../wire/messages.ts";
+import type { Head, Version } from "../wire/generated/messages.ts";
 import { headAlone } from "./head.ts";
 import { sealBytes } from "./sealed.ts";
 

@@ -2,7 +2,7 @@
 
 import { isLocked } from "../cluster/retention/locks.ts";
 import { isKept, type Periods } from "../cluster/retention/versioning.ts";
-import type { Head, Version } from "../wire/messages.ts";
+import type { Head, Version } from "../wire/generated/messages.ts";
 import { lastNumber, olderWith, withArchived } from "./archived.ts";
 import { fileIdOf, withoutClaim } from "./file-id.ts";
 import { bytesOfAll, fitsAsPrevious, fitsHistory, HISTORY_BYTES_MAX, historyBytes } from "./history-room.ts";

@@ -12,7 +12,7 @@ import {
 } from "../cluster/map/map.ts";
 import { isJoining } from "../cluster/map/rebalance-plan.ts";
 import { chunkCountOf, chunkId, chunkIn, chunksOf, type NamedChunk, partsOfId, sizedExtents } from "../wire/extents.ts";
-import type { ClusterMap, Configuration, Confirm, Extent, Head, Version } from "../wire/messages.ts";
+import type { ClusterMap, Configuration, Confirm, Extent, Head, Version } from "../wire/generated/messages.ts";
 import { isInline, isLive } from "./head.ts";
 
 /**

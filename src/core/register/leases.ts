@@ -5,7 +5,7 @@
 import type { ErrorCode } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
 import { LEASE_MS, LEASED_LOCKS_MAX, LEASES_MAX } from "../limits.ts";
-import type { Head, Lease, Mutate, SetLease } from "../wire/messages.ts";
+import type { Head, Lease, Mutate, SetLease } from "../wire/generated/messages.ts";
 import { fileIdOf } from "./file-id.ts";
 
 /** A lock as leases and mounts describe it. `last` is the last byte that it covers. */

@@ -23,7 +23,7 @@ import type {
   SetClaim,
   SetLease,
   Version,
-} from "../wire/messages.ts";
+} from "../wire/generated/messages.ts";
 import { moveHeaders } from "../wire/rename-record.ts";
 import { archivedUpTo, isArchived, lastNumber, olderWith, withoutArchived } from "./archived.ts";
 import { sameAttributes, sameTexts, withAttributes } from "./attributes.ts";

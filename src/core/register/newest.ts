@@ -1,5 +1,5 @@
 import type { NodeNumber } from "../base/ids.ts";
-import type { Ballot } from "../wire/messages.ts";
+import type { Ballot } from "../wire/generated/messages.ts";
 import { ABSENT, compareBallots, isAbsent, sameBallot } from "./ballot.ts";
 
 /** What a replica says about the value that it has accepted. */

@@ -23,7 +23,7 @@
  * * It cannot be used to answer a refusal, which needs R promises of its own (P8).
  * * It is handed to the next proposal in the file's queue and to no other, so it cannot become stale.
  */
-import type { Ballot, Head } from "../wire/messages.ts";
+import type { Ballot, Head } from "../wire/generated/messages.ts";
 
 export interface NextPromise {
   /** W replicas of each set of this configuration promised it with the accept of `head`. */

@@ -11,7 +11,7 @@
 
 import { assert } from "../base/errors.ts";
 import type { Path } from "../base/ids.ts";
-import type { Ballot } from "../wire/messages.ts";
+import type { Ballot } from "../wire/generated/messages.ts";
 import { ABSENT, compareBallots, highestBallot, isAbsent } from "./ballot.ts";
 
 /** Promises that are kept one by one (P2) until an accept follows. An evicted promise raises the floor of its bucket. */

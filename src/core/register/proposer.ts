@@ -10,7 +10,7 @@ import { isStaleMapError } from "../cluster/map/stale.ts";
 import { LAST_ANSWERS_MS, PREPARE_HEDGE_MS, QUORUM_TIMEOUT_MS } from "../limits.ts";
 import type { Cancel, Timers } from "../ports.ts";
 import { readableHead } from "../wire/codec.ts";
-import type { Accept, AnswerBody, Ballot, Configuration, Promised, RequestBody } from "../wire/messages.ts";
+import type { Accept, AnswerBody, Ballot, Configuration, Promised, RequestBody } from "../wire/generated/messages.ts";
 import { QuorumSelector } from "./asking.ts";
 import { ABSENT, highestBallot, isAbsent } from "./ballot.ts";
 import { mayBeErased } from "./erased.ts";

@@ -4,7 +4,7 @@
  */
 import { assert, codeOf, type ErrorCode, QdfsError } from "../base/errors.ts";
 import { type NodeNumber, nodeName } from "../base/ids.ts";
-import type { Configuration, ReplicaSet } from "../wire/messages.ts";
+import type { Configuration, ReplicaSet } from "../wire/generated/messages.ts";
 
 /** How many of a set's replicas a count needs. */
 export type QuorumRule = (set: ReplicaSet) => number;

@@ -6,7 +6,7 @@ import { lacksReplicas, type ObservedMap, writableWith } from "../cluster/health
 import { replicasOf } from "../cluster/map/map.ts";
 import { distinctSets } from "../cluster/map/replica-sets.ts";
 import { upIn, writableIn } from "../cluster/map/up-nodes.ts";
-import type { ClusterMap, Configuration, ReplicaSet, StorageStatus } from "../wire/messages.ts";
+import type { ClusterMap, Configuration, ReplicaSet, StorageStatus } from "../wire/generated/messages.ts";
 import { reaches, readNeed, writeNeed } from "./quorum.ts";
 
 /** From the best to the worst. `short`: readable and writable, but a replica is away, full or not complete yet. */

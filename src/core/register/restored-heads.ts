@@ -13,7 +13,7 @@
  */
 import type { NodeNumber } from "../base/ids.ts";
 import { readableHead } from "../wire/codec.ts";
-import type { Head, Outcome, Promised, ReplicaSet } from "../wire/messages.ts";
+import type { Head, Outcome, Promised, ReplicaSet } from "../wire/generated/messages.ts";
 import { compareBallots, isAbsent, sameBallot } from "./ballot.ts";
 import { sameOperation } from "./head.ts";
 import { chosenNeed, writeNeed } from "./quorum.ts";

@@ -9,8 +9,8 @@ import { STATE_NAMES } from "../cluster/health/state-names.ts";
 import { NO_ADDRESS } from "../cluster/map/map.ts";
 import { standingOf } from "../cluster/map/standing.ts";
 import { quorumName } from "../cluster/quorum/quorum-spec.ts";
-import type { AdaptiveStatus, Garbage, NodeStatus, Rebalance, StatusReply } from "../wire/messages.ts";
-import { type Node, NodeState, type Policy, Standing } from "../wire/messages.ts";
+import type { AdaptiveStatus, Garbage, NodeStatus, Rebalance, StatusReply } from "../wire/generated/messages.ts";
+import { type Node, NodeState, type Policy, Standing } from "../wire/generated/messages.ts";
 import { badCopies } from "./copies.ts";
 
 const STANDING_NAMES: Readonly<Record<Standing, string>> = {

@@ -2,7 +2,7 @@
 import { nodeName } from "../base/ids.ts";
 import { oneLine } from "../base/text.ts";
 import { formatTime } from "../base/units.ts";
-import type { ClusterEvent } from "../wire/messages.ts";
+import type { ClusterEvent } from "../wire/generated/messages.ts";
 
 export interface EventRow {
   readonly serial: number;

@@ -3,7 +3,7 @@ import { typedName } from "../base/path.ts";
 import { markerOf } from "../base/register-name.ts";
 import type { Column } from "../base/table.ts";
 import { formatCount, formatSize, formatTime, isoTime } from "../base/units.ts";
-import type { ListEntry, Reclaimable, Version } from "../wire/messages.ts";
+import type { ListEntry, Reclaimable, Version } from "../wire/generated/messages.ts";
 
 /** The path of a file, or of a directory with a slash at its end, as it can be typed. */
 export function formatEntryPath({ path, directory }: ListEntry): string {

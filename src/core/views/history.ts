@@ -2,7 +2,7 @@
 import { nodeName } from "../base/ids.ts";
 import type { Column } from "../base/table.ts";
 import { formatCount, formatDuration, formatTime } from "../base/units.ts";
-import type { HistoryReply, Series } from "../wire/messages.ts";
+import type { HistoryReply, Series } from "../wire/generated/messages.ts";
 
 const US_PER_MS = 1_000;
 const MS_PER_SEC = 1_000;

@@ -14,7 +14,7 @@ import { placeable } from "../cluster/map/standing.ts";
 import { superNodesOf, votersOf } from "../cluster/map/supernodes.ts";
 import { accountsOf, machineOf } from "../cluster/membership/machines.ts";
 import { failuresTolerated } from "../register/redundancy.ts";
-import { type ClusterMap, NodeState, type NodeStatus, type StatusReply } from "../wire/messages.ts";
+import { type ClusterMap, NodeState, type NodeStatus, type StatusReply } from "../wire/generated/messages.ts";
 
 export interface Layout {
   readonly dataNodes: number;

@@ -8,8 +8,8 @@ import { medianOf } from "../base/metrics/median.ts";
 import { firstAssignment } from "../cluster/map/placement.ts";
 import { placeable } from "../cluster/map/standing.ts";
 import { costMs, type QuorumSize, type TimesSeen } from "../cluster/quorum/adaptive-quorum.ts";
-import type { NodeStatus, PeerTimes } from "../wire/messages.ts";
-import { type ClusterMap, NodeState } from "../wire/messages.ts";
+import type { NodeStatus, PeerTimes } from "../wire/generated/messages.ts";
+import { type ClusterMap, NodeState } from "../wire/generated/messages.ts";
 
 /** Recent means in ms. Null: nothing was measured. */
 export interface ResponseTimes {

@@ -12,7 +12,7 @@ import {
   formatStorageWork,
   thinStripes,
 } from "../cluster/capacity/storage.ts";
-import type { SetStorageReply, StorageScheme, StorageStatus } from "../wire/messages.ts";
+import type { SetStorageReply, StorageScheme, StorageStatus } from "../wire/generated/messages.ts";
 
 export const DIRECT_SHARDS = "clients write shards directly, and the DataNodes check the parity";
 

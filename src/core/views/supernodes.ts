@@ -2,7 +2,7 @@
 import type { Column } from "../base/table.ts";
 import { formatDuration } from "../base/units.ts";
 import { superNodeName } from "../cluster/map/supernodes.ts";
-import type { StatusReply } from "../wire/messages.ts";
+import type { StatusReply } from "../wire/generated/messages.ts";
 
 type Known = Pick<StatusReply, "supernodes" | "supernodesMayFail">;
 

@@ -7,7 +7,7 @@ import { asReported } from "../cluster/health/health.ts";
 import { upIn } from "../cluster/map/up-nodes.ts";
 import { exposures, stoppedBy } from "../doctor/exposure.ts";
 import { type Headline, statusHeadline } from "../doctor/headline.ts";
-import type { ClusterEvent, ClusterMap, HistoryReply, Rebalance, StatusReply } from "../wire/messages.ts";
+import type { ClusterEvent, ClusterMap, HistoryReply, Rebalance, StatusReply } from "../wire/generated/messages.ts";
 import { copiedShare, nodeRow } from "./cluster.ts";
 import { type EventRow, eventLine, eventRow } from "./events.ts";
 import { formatRate, formatResponseTime, type HistoryRow, historyRows } from "./history.ts";

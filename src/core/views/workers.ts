@@ -4,7 +4,7 @@ import { type Column, tableLines } from "../base/table.ts";
 import { oneLine } from "../base/text.ts";
 import { formatDuration, formatSize } from "../base/units.ts";
 import { superNodeName } from "../cluster/map/supernodes.ts";
-import type { StatusReply, WorkerReport } from "../wire/messages.ts";
+import type { StatusReply, WorkerReport } from "../wire/generated/messages.ts";
 
 export interface WorkerRow extends Required<WorkerReport> {
   /** The server's name, such as "dn-1" or "sn-1". */

@@ -5,7 +5,7 @@
 import { CHECKSUM_BYTES } from "../base/checksum.ts";
 import { xxHash3 } from "../base/xxhash.ts";
 import { KIB, MIB } from "../limits.ts";
-import type { Blocks } from "./messages.ts";
+import type { Blocks } from "./generated/messages.ts";
 
 export const BLOCK_BYTES_MAX = 16 * KIB;
 /** A small chunk has smaller blocks, so that it has about this many. */

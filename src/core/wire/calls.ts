@@ -1,7 +1,7 @@
 /** The calls of the control plane as types and functions. Their names and messages come from the services in the .proto files. */
 import { type Codec, codecOf, PARTS_MAX } from "./codec.ts";
+import type { Messages } from "./generated/messages.ts";
 import { RPCS } from "./generated/rpcs.ts";
-import type { Messages } from "./messages.ts";
 
 type Rpcs = typeof RPCS;
 

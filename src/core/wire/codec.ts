@@ -3,9 +3,9 @@ import { isOperatingFailure, messageOf, QdfsError } from "../base/errors.ts";
 import { DirectWriter } from "./direct-writer.ts";
 import { validateExtents } from "./extents.ts";
 import { MESSAGES } from "./generated/codecs.ts";
+import type { Batch, ClusterMap, Head, MessageName, Messages, Version } from "./generated/messages.ts";
 import { writeHead } from "./head-writer.ts";
 import type { MessageType } from "./interned.ts";
-import type { Batch, ClusterMap, Head, MessageName, Messages, Version } from "./messages.ts";
 import { MayBeInPieces, StrictReader } from "./strict-reader.ts";
 
 export interface Codec<T> {

@@ -2,7 +2,7 @@
 import { CHECKSUM_BYTES, formatChecksum, parseChecksum } from "../base/checksum.ts";
 import type { ChunkId } from "../base/ids.ts";
 import { CHUNK_BYTES_MAX, CHUNKS_MAX, EXTENT_BYTES, EXTENTS_MAX } from "../limits.ts";
-import type { Extent, Version } from "./messages.ts";
+import type { Extent, Version } from "./generated/messages.ts";
 
 export interface NamedChunk {
   readonly chunk: ChunkId;

@@ -2,7 +2,7 @@
 
 import { type Details, isErrorCode, QdfsError } from "../base/errors.ts";
 import { parseJson } from "../base/json.ts";
-import type { AnswerBody, Failure } from "./messages.ts";
+import type { AnswerBody, Failure } from "./generated/messages.ts";
 
 /** Larger details are left out. */
 const DETAILS_CHARS_MAX = 16 * 1024;

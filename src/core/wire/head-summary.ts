@@ -4,7 +4,7 @@
  * `head-summary.test.ts` checks this file against the codec and against the field numbers of head.proto.
  */
 import { messageOf, QdfsError } from "../base/errors.ts";
-import { Kind } from "./messages.ts";
+import { Kind } from "./generated/messages.ts";
 import { withHeader } from "./object-labels.ts";
 import { isOldName, MOVED_TO } from "./rename-record.ts";
 import { StrictReader } from "./strict-reader.ts";

@@ -6,8 +6,8 @@
 import { DirectWriter } from "./direct-writer.ts";
 import { extentsBytes } from "./extents.ts";
 import { MESSAGES } from "./generated/codecs.ts";
+import type { Head, Outcome, Version } from "./generated/messages.ts";
 import type { MessageType } from "./interned.ts";
-import type { Head, Outcome, Version } from "./messages.ts";
 
 /** Field numbers of head.proto. */
 const HEAD = { CURRENT: 1, HISTORY: 2, WINDOW: 3, FORGOTTEN: 4, OLDER: 5, COMBINED: 6, LEASES: 7, LEFT_OUT: 8 } as const;

@@ -1,5 +1,5 @@
 /** The parts of the messages of a purge that are the same for all DataNodes, or are added up over them. */
-import type { PurgeReply, PurgeRequest } from "./messages.ts";
+import type { PurgeReply, PurgeRequest } from "./generated/messages.ts";
 
 /** What a purge deletes. */
 export type PurgeScope = Omit<PurgeRequest, "id" | "step" | "absent">;

@@ -3,7 +3,7 @@
  * earlier releases preserve headers, and would drop a new field.
  */
 import type { Path } from "../base/ids.ts";
-import type { Version } from "./messages.ts";
+import type { Version } from "./generated/messages.ts";
 
 export const MOVED_TO = "qdfs-moved-to";
 /** How many moves in a row are followed. */

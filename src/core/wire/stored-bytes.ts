@@ -1,4 +1,4 @@
-import type { Accept } from "./messages.ts";
+import type { Accept } from "./generated/messages.ts";
 
 /** The bytes that a replica stores for an accept. */
 export function storedBytes({ head, content, combined = [] }: Accept): number {

@@ -9,7 +9,7 @@
 import { sha256 } from "../base/checksum.ts";
 import type { ChunkId } from "../base/ids.ts";
 import { CHUNK_BYTES_MAX, DATA_SHARDS_MAX, DATA_SHARDS_MIN, PARITY_SHARDS_MAX } from "../limits.ts";
-import type { Stripe } from "./messages.ts";
+import type { Stripe } from "./generated/messages.ts";
 
 export type ShardName = string;
 

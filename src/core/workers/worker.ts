@@ -15,7 +15,7 @@ import { Pauses } from "../base/concurrency/sleep.ts";
 import { isOperatingFailure, messageOf } from "../base/errors.ts";
 import { isKnownDamage } from "../datanode-ports.ts";
 import type { Cancel, Runtime } from "../ports.ts";
-import type { WorkerReport } from "../wire/messages.ts";
+import type { WorkerReport } from "../wire/generated/messages.ts";
 import { TimeSlice } from "./time-slice.ts";
 
 /** A worker whose share is 0 checks this often whether it may continue. */

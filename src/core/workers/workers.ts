@@ -1,6 +1,6 @@
 /** All background workers of one server. The server stops them together, and reports their progress. */
 import { metric } from "../base/metrics/exposition.ts";
-import type { WorkerReport } from "../wire/messages.ts";
+import type { WorkerReport } from "../wire/generated/messages.ts";
 import { DailyMaintenance } from "./daily-maintenance.ts";
 import { WORKER_STATES, Worker, type WorkerContext, type WorkerOptions } from "./worker.ts";
 

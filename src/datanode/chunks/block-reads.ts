@@ -19,7 +19,7 @@ import type { ChunkFiles } from "../../core/datanode-ports.ts";
 import { CHUNK_BYTES_DEFAULT, MIB } from "../../core/limits.ts";
 import type { BulkHandler, Caller, OpenedChunk } from "../../core/ports.ts";
 import { areIntact, blockBytesOf, blockChecksums, RANGE_BYTES_MAX, RANGE_REQUEST_BYTES_MAX } from "../../core/wire/blocks.ts";
-import type { Blocks, ReadBlocks } from "../../core/wire/messages.ts";
+import type { Blocks, ReadBlocks } from "../../core/wire/generated/messages.ts";
 import { isShardName } from "../../core/wire/stripe.ts";
 import { scanBytesOf, scanFile } from "./scan-file.ts";
 

@@ -19,7 +19,7 @@ import type { ChunkFiles, ChunkRow, NodeStore } from "../../core/datanode-ports.
 import { CHUNK_BYTES_MAX } from "../../core/limits.ts";
 import type { BulkHandler, ChunkBody, OpenedChunk, Receipt, Runtime } from "../../core/ports.ts";
 import { chunkId } from "../../core/wire/extents.ts";
-import type { ChunkAt, Confirm, RecordedStripe } from "../../core/wire/messages.ts";
+import type { ChunkAt, Confirm, RecordedStripe } from "../../core/wire/generated/messages.ts";
 import type { OwnedChunk } from "../../core/wire/owned-chunk.ts";
 import { rowName } from "../../core/wire/owned-chunk.ts";
 import type { Alarms } from "../health/alarms.ts";

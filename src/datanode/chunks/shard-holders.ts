@@ -13,7 +13,14 @@ import { fingerprintOf, newFingerprintKey } from "../../core/erasure/fingerprint
 import { readStripe } from "../../core/erasure/read-stripe.ts";
 import { CONTROL_CALL_MS } from "../../core/limits.ts";
 import type { BulkClient, ChunkRequest, Runtime } from "../../core/ports.ts";
-import { NodeState, type Recheck, Standing, type Stripe, type Vouch, type VouchedParity } from "../../core/wire/messages.ts";
+import {
+  NodeState,
+  type Recheck,
+  Standing,
+  type Stripe,
+  type Vouch,
+  type VouchedParity,
+} from "../../core/wire/generated/messages.ts";
 import { checksumOfShard, isWritersStripe, NO_HOLDER, type ShardName, shardName } from "../../core/wire/stripe.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";

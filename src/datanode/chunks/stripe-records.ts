@@ -9,7 +9,7 @@ import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import type { ChunkId, NodeNumber } from "../../core/base/ids.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
 import type { ChunkFiles, NodeStore, NodeWrites, StripeRow } from "../../core/datanode-ports.ts";
-import type { Needed, Needs, Stripe } from "../../core/wire/messages.ts";
+import type { Needed, Needs, Stripe } from "../../core/wire/generated/messages.ts";
 import { checksumOfShard, chunkOfShard, NO_HOLDER, type ShardName, shardName } from "../../core/wire/stripe.ts";
 import { isDamaged } from "../health/database-damage.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";

@@ -24,7 +24,7 @@ import { OPERATION_BUDGET_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { archivedBelow, fromArchive, toArchive } from "../../core/register/archived.ts";
 import { isInline, isLive } from "../../core/register/head.ts";
-import type { Discard, Head, Mutate, Mutated, OperationId, Version } from "../../core/wire/messages.ts";
+import type { Discard, Head, Mutate, Mutated, OperationId, Version } from "../../core/wire/generated/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { ContentSource } from "./content-source.ts";
 import type { Settler } from "./settler.ts";

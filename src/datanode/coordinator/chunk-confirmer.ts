@@ -16,7 +16,7 @@ import type { Runtime } from "../../core/ports.ts";
 import { confirmsOf } from "../../core/register/holdings.ts";
 import { fullCode, Tally, writeNeed } from "../../core/register/quorum.ts";
 import { chunkCountOf, chunkId, chunksOf, extentsOf, type NamedChunk, type VersionExtents } from "../../core/wire/extents.ts";
-import type { Configuration, Confirm } from "../../core/wire/messages.ts";
+import type { Configuration, Confirm } from "../../core/wire/generated/messages.ts";
 import { TimeSlice } from "../../core/workers/time-slice.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";

@@ -8,7 +8,7 @@ import { KIB } from "../../core/limits.ts";
 import type { Decision } from "../../core/register/decide.ts";
 import { isInline } from "../../core/register/head.ts";
 import type { ProposalOutcome } from "../../core/register/proposer.ts";
-import type { Head } from "../../core/wire/messages.ts";
+import type { Head } from "../../core/wire/generated/messages.ts";
 import type { Attempt } from "./attempt.ts";
 
 /** Inline bytes of combined changes (P38) in one accept, not counting those of the first. */

@@ -6,7 +6,7 @@ import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import { Tally } from "../../core/register/quorum.ts";
-import type { Configuration, Version } from "../../core/wire/messages.ts";
+import type { Configuration, Version } from "../../core/wire/generated/messages.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
 

@@ -35,7 +35,7 @@ import type {
   Settled,
   Share,
   Version,
-} from "../../core/wire/messages.ts";
+} from "../../core/wire/generated/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";

@@ -19,7 +19,7 @@ import { archiving, versionsBeyondRetention } from "../../core/register/history.
 import { versionsOf } from "../../core/register/holdings.ts";
 import type { ExternalLookups } from "../../core/register/mutations.ts";
 import { headCodec } from "../../core/wire/codec.ts";
-import type { Discard, Head, Mutate, Version } from "../../core/wire/messages.ts";
+import type { Discard, Head, Mutate, Version } from "../../core/wire/generated/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Archive, ArchivedVersion } from "./archive.ts";
 import type { BucketSettings } from "./bucket-settings.ts";

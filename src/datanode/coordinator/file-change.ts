@@ -19,7 +19,7 @@ import { mayFold } from "../../core/register/folded.ts";
 import type { NextPromise } from "../../core/register/next-promise.ts";
 import type { FoldedPrepare, OnAccept } from "../../core/register/proposer.ts";
 import { mostNeeded, writeNeed } from "../../core/register/quorum.ts";
-import type { AnswerBody, Ballot, Configuration, Head, Mutate, Mutated, Version } from "../../core/wire/messages.ts";
+import type { AnswerBody, Ballot, Configuration, Head, Mutate, Mutated, Version } from "../../core/wire/generated/messages.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Attempt } from "./attempt.ts";

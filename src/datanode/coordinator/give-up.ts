@@ -12,7 +12,7 @@ import { fromArchive, lastNumber, olderWith } from "../../core/register/archived
 import { isDamagedEverywhere, newestIntact } from "../../core/register/damaged-head.ts";
 import { absentHead, isInline } from "../../core/register/head.ts";
 import { readableHead } from "../../core/wire/codec.ts";
-import type { Configuration, GiveUpReply, Head, Version } from "../../core/wire/messages.ts";
+import type { Configuration, GiveUpReply, Head, Version } from "../../core/wire/generated/messages.ts";
 import { pathPages, type Source } from "../replica/store-pages.ts";
 import { Attempt } from "./attempt.ts";
 import { isChunkLost } from "./chunk-confirmer.ts";

@@ -10,7 +10,7 @@ import { OPERATION_BUDGET_MS } from "../../core/limits.ts";
 import { isArchived } from "../../core/register/archived.ts";
 import { isInline, keptVersion } from "../../core/register/head.ts";
 import { plainExtents } from "../../core/wire/extents.ts";
-import type { Configuration, Head, ReinstateRequest, Version } from "../../core/wire/messages.ts";
+import type { Configuration, Head, ReinstateRequest, Version } from "../../core/wire/generated/messages.ts";
 import { Attempt } from "./attempt.ts";
 import { isChunkLost } from "./chunk-confirmer.ts";
 import type { FileChangeParts } from "./file-change.ts";

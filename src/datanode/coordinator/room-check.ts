@@ -8,7 +8,7 @@ import type { NodeNumber } from "../../core/base/ids.ts";
 import { nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import { Tally, writeNeed } from "../../core/register/quorum.ts";
-import type { Configuration } from "../../core/wire/messages.ts";
+import type { Configuration } from "../../core/wire/generated/messages.ts";
 import { NO_ROOM } from "../health/alarms.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";

@@ -28,7 +28,15 @@ import {
 import { Tally, writeNeed } from "../../core/register/quorum.ts";
 import { type HeadOrder, selectRestored } from "../../core/register/restored-heads.ts";
 import { headCodec } from "../../core/wire/codec.ts";
-import type { Accept, Ballot, Configuration, Head, ReplicaSet, RequestBody, Version } from "../../core/wire/messages.ts";
+import type {
+  Accept,
+  Ballot,
+  Configuration,
+  Head,
+  ReplicaSet,
+  RequestBody,
+  Version,
+} from "../../core/wire/generated/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";

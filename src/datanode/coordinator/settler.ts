@@ -12,7 +12,7 @@ import { absentHead } from "../../core/register/head.ts";
 import type { NextPromise } from "../../core/register/next-promise.ts";
 import { decodeHeld } from "../../core/register/reader.ts";
 import { headCodec } from "../../core/wire/codec.ts";
-import { type Head, type Settled, Want } from "../../core/wire/messages.ts";
+import { type Head, type Settled, Want } from "../../core/wire/generated/messages.ts";
 import { TimeSlice } from "../../core/workers/time-slice.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";

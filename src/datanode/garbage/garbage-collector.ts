@@ -5,7 +5,7 @@
  * (no-trash-collector.ts), and what has to make room on a low disk (auto-purge.ts).
  */
 import type { ChunkId, Path } from "../../core/base/ids.ts";
-import type { Garbage, Version } from "../../core/wire/messages.ts";
+import type { Garbage, Version } from "../../core/wire/generated/messages.ts";
 import { BATCH } from "../../core/workers/batches.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import { AutoPurge } from "./auto-purge/auto-purge.ts";

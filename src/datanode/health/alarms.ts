@@ -9,7 +9,7 @@ import type { AlarmKind } from "../../core/cluster/health/alarm.ts";
 import { REFUSED_FILES } from "../../core/cluster/health/refused-files.ts";
 import { FREE_BYTES_MIN } from "../../core/limits.ts";
 import type { Log } from "../../core/ports.ts";
-import type { Alarm } from "../../core/wire/messages.ts";
+import type { Alarm } from "../../core/wire/generated/messages.ts";
 
 /** The maximum number of items that an alarm lists individually. */
 export const ALARMS_MAX = 20;

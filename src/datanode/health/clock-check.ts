@@ -15,7 +15,7 @@ import type { NodeStore } from "../../core/datanode-ports.ts";
 import { CLOCK_AGREEMENT_MS, CLOCK_CHECK_MS, PROBE_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { EventQueue } from "../../core/routing/event-queue.ts";
-import { type ClockReport, ClockState, type ConfirmClockReply, type Node } from "../../core/wire/messages.ts";
+import { type ClockReport, ClockState, type ConfirmClockReply, type Node } from "../../core/wire/generated/messages.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import type { Workers } from "../../core/workers/workers.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";

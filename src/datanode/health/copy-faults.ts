@@ -6,7 +6,7 @@
  * restart misses writes. Anti-entropy reports values that a disk has lost.
  */
 import type { Path } from "../../core/base/ids.ts";
-import type { Alarm } from "../../core/wire/messages.ts";
+import type { Alarm } from "../../core/wire/generated/messages.ts";
 import { ALARMS_MAX, type Alarms } from "./alarms.ts";
 
 /** The number of recent faults that a DataNode remembers for reports. Each takes about 300 bytes. */

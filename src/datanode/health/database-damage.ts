@@ -5,7 +5,7 @@ import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { ONLY_SALVAGE_HELPS, SALVAGE_STEP } from "../../core/cluster/map/salvage.ts";
 import { hasOnlyCopies } from "../../core/cluster/map/standing.ts";
 import { DAMAGED_PARTS, type Damage, type DamagedPart, type NodeStore } from "../../core/datanode-ports.ts";
-import type { ClusterMap } from "../../core/wire/messages.ts";
+import type { ClusterMap } from "../../core/wire/generated/messages.ts";
 import type { Alarms } from "./alarms.ts";
 
 export function isDamaged(store: NodeStore, wanted: DamagedPart): boolean {

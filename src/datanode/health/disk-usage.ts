@@ -7,7 +7,7 @@
 import type { DiskUsage } from "../../core/cluster/capacity/headroom.ts";
 import type { FileSystemSpace } from "../../core/cluster/capacity/keep-free.ts";
 import type { ChunkFiles, NodeStore } from "../../core/datanode-ports.ts";
-import type { FileSystemUse } from "../../core/wire/messages.ts";
+import type { FileSystemUse } from "../../core/wire/generated/messages.ts";
 
 export interface DiskUsageParts {
   readonly store: Pick<NodeStore, "usage">;

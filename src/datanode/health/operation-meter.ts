@@ -11,7 +11,7 @@ import { addCounts, BUCKETS, Histogram } from "../../core/base/metrics/histogram
 import { parseTraceContext } from "../../core/base/trace-context.ts";
 import type { Caller, Clock, Runtime } from "../../core/ports.ts";
 import { errorOf } from "../../core/wire/failure.ts";
-import { type AnswerBody, type RequestBody, Want } from "../../core/wire/messages.ts";
+import { type AnswerBody, type RequestBody, Want } from "../../core/wire/generated/messages.ts";
 import type { Reply } from "../replica/commit-batch.ts";
 
 const SLOW_OPERATION_MS = 1_000;

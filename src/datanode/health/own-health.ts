@@ -1,7 +1,7 @@
 /** What this DataNode tells SuperNodes, gateways and `qdfs doctor` about its ability to serve (cluster/health.ts). */
 import type { NodeNumber } from "../../core/base/ids.ts";
 import type { Clock } from "../../core/ports.ts";
-import type { NodeHealth } from "../../core/wire/messages.ts";
+import type { NodeHealth } from "../../core/wire/generated/messages.ts";
 
 /** A peer counts as unreachable once its session has not been ready for this long. A reconnect takes less time. */
 const UNREACHED_MS = 3_000;

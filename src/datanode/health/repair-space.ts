@@ -21,7 +21,7 @@ import { standingOf } from "../../core/cluster/map/standing.ts";
 import type { ChunkFiles, NodeStore } from "../../core/datanode-ports.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { roleForChunk } from "../../core/register/holdings.ts";
-import type { ClusterMap, Stripe, Vouch } from "../../core/wire/messages.ts";
+import type { ClusterMap, Stripe, Vouch } from "../../core/wire/generated/messages.ts";
 import { shardBytesOf } from "../../core/wire/stripe.ts";
 import type { Alarms } from "./alarms.ts";
 import { diskUsageOf } from "./disk-usage.ts";

@@ -35,7 +35,7 @@ import { START_AS_NEW } from "../../core/cluster/new-directory.ts";
 import type { FollowedSuperNode } from "../../core/datanode-ports.ts";
 import type { Credentials } from "../../core/ports.ts";
 import { mapCodec } from "../../core/wire/codec.ts";
-import type { Ballot, ClusterMap, Configuration, Run } from "../../core/wire/messages.ts";
+import type { Ballot, ClusterMap, Configuration, Run } from "../../core/wire/generated/messages.ts";
 
 /** Writes the adopted map and the followed generation to disk. */
 export interface MapDisk {

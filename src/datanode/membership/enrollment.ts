@@ -12,7 +12,7 @@ import { backoff, retry } from "../../core/base/concurrency/retry.ts";
 import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { RECONNECT_MAX_MS } from "../../core/limits.ts";
 import type { Runtime, SuperNodeApi } from "../../core/ports.ts";
-import type { EnrollReply, EnrollRequest } from "../../core/wire/messages.ts";
+import type { EnrollReply, EnrollRequest } from "../../core/wire/generated/messages.ts";
 import { isAway, retryUntilAnswered, type SuperNodes } from "./supernodes.ts";
 
 /** How often a DataNode that has keys asks for new ones. It must give up, because the SuperNodes may be waiting for it. */

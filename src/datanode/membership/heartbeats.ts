@@ -11,7 +11,7 @@ import { storeLevelOf } from "../../core/cluster/levels/store-level.ts";
 import { HEARTBEAT_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { SUPERNODE_HEDGE_MS } from "../../core/routing/hedged-request.ts";
-import type { HeartbeatRequest, JoinRequest, NodeLoad } from "../../core/wire/messages.ts";
+import type { HeartbeatRequest, JoinRequest, NodeLoad } from "../../core/wire/generated/messages.ts";
 import { Worker } from "../../core/workers/worker.ts";
 import type { AdoptedMap } from "./adopted-map.ts";
 import { withOperatorAdvice } from "./enrollment.ts";

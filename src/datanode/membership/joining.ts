@@ -10,7 +10,7 @@ import { hasSeveral, SUPERNODES_MAX } from "../../core/cluster/map/supernodes.ts
 import type { NodeStore } from "../../core/datanode-ports.ts";
 import { CONTROL_CALL_MS } from "../../core/limits.ts";
 import type { Runtime, SuperNodeApi } from "../../core/ports.ts";
-import type { ClusterMap, HeartbeatRequest, JoinReply, JoinRequest, Node } from "../../core/wire/messages.ts";
+import type { ClusterMap, HeartbeatRequest, JoinReply, JoinRequest, Node } from "../../core/wire/generated/messages.ts";
 import { isAway, retryUntilAnswered, type SuperNodes } from "./supernodes.ts";
 
 /** How long a refused DataNode waits for a SuperNode, which may just be starting with a restore, and how often it asks. */

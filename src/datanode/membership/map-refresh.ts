@@ -9,7 +9,7 @@ import { isNewerMap } from "../../core/cluster/map/map.ts";
 import { PROBE_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { mapCodec } from "../../core/wire/codec.ts";
-import type { MapAsk, MapAt } from "../../core/wire/messages.ts";
+import type { MapAsk, MapAt } from "../../core/wire/generated/messages.ts";
 import type { AdoptedMap } from "./adopted-map.ts";
 import type { Peers } from "./peers.ts";
 

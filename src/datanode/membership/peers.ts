@@ -10,7 +10,7 @@ import type { HedgingPolicy, Replicas } from "../../core/register/proposer.ts";
 import { ReplicaChoice } from "../../core/routing/replica-choice.ts";
 import { SmoothedTime } from "../../core/routing/smoothed.ts";
 import { errorOf } from "../../core/wire/failure.ts";
-import type { AnswerBody, Chosen, PeerTimes, RequestBody } from "../../core/wire/messages.ts";
+import type { AnswerBody, Chosen, PeerTimes, RequestBody } from "../../core/wire/generated/messages.ts";
 import type { AdoptedMap } from "./adopted-map.ts";
 
 /** This node's own replica, called without a session or serialisation. */

@@ -11,7 +11,7 @@ import type { NodeStore } from "../../core/datanode-ports.ts";
 import { RECONNECT_BASE_MS, RECONNECT_MAX_MS } from "../../core/limits.ts";
 import type { ControlConnection, ControlDialer, Runtime, SuperNodeApi } from "../../core/ports.ts";
 import { HedgedRequest } from "../../core/routing/hedged-request.ts";
-import type { ClusterMap, MapReply, Node } from "../../core/wire/messages.ts";
+import type { ClusterMap, MapReply, Node } from "../../core/wire/generated/messages.ts";
 import { isAhead } from "./adopted-map.ts";
 
 /** How often a DataNode logs that it is still waiting to be admitted. */

@@ -7,7 +7,7 @@ import { codeOf } from "../../core/base/errors.ts";
 import { partitionOf } from "../../core/cluster/map/map.ts";
 import { TAKE_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
-import type { ChunkAt, Complete, Completed, Remember, Take, Taken } from "../../core/wire/messages.ts";
+import type { ChunkAt, Complete, Completed, Remember, Take, Taken } from "../../core/wire/generated/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { ChunkRepair } from "../reconciler/chunk-repair.ts";
 import type { Reconciler } from "../reconciler/reconciler.ts";

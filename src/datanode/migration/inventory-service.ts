@@ -8,7 +8,7 @@ import { chunkPartitionOf, configurationOf, partitionOf } from "../../core/clust
 import type { NodeStore } from "../../core/datanode-ports.ts";
 import { BATCH_BYTES_MAX, PARTITIONS, SCAN_PAGE_MAX } from "../../core/limits.ts";
 import { failureAnswer } from "../../core/wire/failure.ts";
-import type { AnswerBody, Memory, Moving, Scan } from "../../core/wire/messages.ts";
+import type { AnswerBody, Memory, Moving, Scan } from "../../core/wire/generated/messages.ts";
 import { rowName } from "../../core/wire/owned-chunk.ts";
 import { requireUndamaged } from "../health/database-damage.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";

@@ -18,7 +18,15 @@ import { mustVerify } from "../../core/cluster/map/must-verify.ts";
 import { joiningIn } from "../../core/cluster/map/rebalance-plan.ts";
 import { CONTROL_CALL_MS, QUORUM_TIMEOUT_MS, SCAN_PAGE_MAX } from "../../core/limits.ts";
 import { barrierNeed, reachesIn, scanNeed } from "../../core/register/quorum.ts";
-import type { ChunkAt, ClusterMap, Configuration, Moving, ReplicaSet, Scan, Scanned } from "../../core/wire/messages.ts";
+import type {
+  ChunkAt,
+  ClusterMap,
+  Configuration,
+  Moving,
+  ReplicaSet,
+  Scan,
+  Scanned,
+} from "../../core/wire/generated/messages.ts";
 import { rowName } from "../../core/wire/owned-chunk.ts";
 import type { TimeSlice } from "../../core/workers/time-slice.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";

@@ -37,7 +37,7 @@ import { COMPLETE_MS, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS, TAKE_CHUNKS_MAX, T
 import type { Runtime } from "../../core/ports.ts";
 import { ballotIn, isAbsent } from "../../core/register/ballot.ts";
 import { reachesIn, writeNeed } from "../../core/register/quorum.ts";
-import type { AnswerBody, Carried, ChunkAt, Moving, RequestBody, Rescanned } from "../../core/wire/messages.ts";
+import type { AnswerBody, Carried, ChunkAt, Moving, RequestBody, Rescanned } from "../../core/wire/generated/messages.ts";
 import { rowName } from "../../core/wire/owned-chunk.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import type { Workers } from "../../core/workers/workers.ts";

@@ -11,7 +11,7 @@ import type { NodeStore, NodeWrites } from "../../core/datanode-ports.ts";
 import { LEFT_PARTITION_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { allChangesAfter } from "../../core/store-page.ts";
-import type { ClusterMap } from "../../core/wire/messages.ts";
+import type { ClusterMap } from "../../core/wire/generated/messages.ts";
 import type { OwnedChunk } from "../../core/wire/owned-chunk.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import type { Workers } from "../../core/workers/workers.ts";

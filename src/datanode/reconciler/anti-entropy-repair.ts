@@ -28,7 +28,7 @@ import { compareBallots } from "../../core/register/ballot.ts";
 import { hasManyChunks, holdingsOf, namedIn, roleForChunk, roleIn } from "../../core/register/holdings.ts";
 import { decodeHeld } from "../../core/register/reader.ts";
 import { readableHead } from "../../core/wire/codec.ts";
-import { type Ballot, type Configuration, type Head, type Version, Want } from "../../core/wire/messages.ts";
+import { type Ballot, type Configuration, type Head, type Version, Want } from "../../core/wire/generated/messages.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import { rowOfOwner } from "../chunks/chunk-owners.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";

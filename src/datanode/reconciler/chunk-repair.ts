@@ -18,7 +18,7 @@ import type { ChunkRow, NodeStore } from "../../core/datanode-ports.ts";
 import { CHUNK_BYTES_DEFAULT, MIB } from "../../core/limits.ts";
 import type { BulkClient, Runtime } from "../../core/ports.ts";
 import { roleForChunk } from "../../core/register/holdings.ts";
-import type { ChunkAt } from "../../core/wire/messages.ts";
+import type { ChunkAt } from "../../core/wire/generated/messages.ts";
 import { WorkQueue } from "../../core/workers/work-queue.ts";
 import type { Workers } from "../../core/workers/workers.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";

@@ -5,7 +5,7 @@ import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import { newestArchived } from "../../core/register/archived.ts";
 import { compareBallots, isAbsent } from "../../core/register/ballot.ts";
 import { decodeHeld } from "../../core/register/reader.ts";
-import { type Ballot, Want } from "../../core/wire/messages.ts";
+import { type Ballot, Want } from "../../core/wire/generated/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";

@@ -13,7 +13,7 @@ import { CATCH_UP_GRACE_MS, SUSPECTED_FILES_MAX } from "../../core/limits.ts";
 import { holdingsOf, roleIn, versionsOf } from "../../core/register/holdings.ts";
 import { readableHead } from "../../core/wire/codec.ts";
 import { chunksOf } from "../../core/wire/extents.ts";
-import { type Configuration, type Head, type Version, Want } from "../../core/wire/messages.ts";
+import { type Configuration, type Head, type Version, Want } from "../../core/wire/generated/messages.ts";
 import { WorkQueue } from "../../core/workers/work-queue.ts";
 import type { Workers } from "../../core/workers/workers.ts";
 import type { CopyFault } from "../health/copy-faults.ts";

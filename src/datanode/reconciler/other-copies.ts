@@ -4,7 +4,7 @@ import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import { CONTROL_CALL_MS, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import { compareBallots, sameBallot } from "../../core/register/ballot.ts";
-import type { Ballot, Configuration, Want } from "../../core/wire/messages.ts";
+import type { Ballot, Configuration, Want } from "../../core/wire/generated/messages.ts";
 import type { Peers } from "../membership/peers.ts";
 
 export interface OtherCopy {

@@ -20,9 +20,16 @@ import { headAlone, isInline } from "../../core/register/head.ts";
 import { holdingsOf } from "../../core/register/holdings.ts";
 import { decodeHeld } from "../../core/register/reader.ts";
 import { headCodec, readableHead } from "../../core/wire/codec.ts";
+import type { Complete, Completed } from "../../core/wire/generated/messages.ts";
+import {
+  type Ballot,
+  type Configuration,
+  type Head,
+  type Settled,
+  type Version,
+  Want,
+} from "../../core/wire/generated/messages.ts";
 import { operationsNamed } from "../../core/wire/head-summary.ts";
-import type { Complete, Completed } from "../../core/wire/messages.ts";
-import { type Ballot, type Configuration, type Head, type Settled, type Version, Want } from "../../core/wire/messages.ts";
 import { TimeSlice } from "../../core/workers/time-slice.ts";
 import type { ContentSource } from "../coordinator/content-source.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";

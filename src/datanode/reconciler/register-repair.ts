@@ -23,7 +23,7 @@ import type { Runtime } from "../../core/ports.ts";
 import { compareBallots, sameBallot } from "../../core/register/ballot.ts";
 import { roleIn, versionsOf } from "../../core/register/holdings.ts";
 import { readableHead } from "../../core/wire/codec.ts";
-import { type Configuration, type Head, type Version, Want } from "../../core/wire/messages.ts";
+import { type Configuration, type Head, type Version, Want } from "../../core/wire/generated/messages.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { CopyFault, CopyFaults } from "../health/copy-faults.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";

@@ -8,7 +8,7 @@ import { ignoreFailure } from "../../core/base/errors.ts";
 import type { ChunkId, Path } from "../../core/base/ids.ts";
 import type { ChunkRow } from "../../core/datanode-ports.ts";
 import { hasManyChunks, ownedIn } from "../../core/register/holdings.ts";
-import type { Head } from "../../core/wire/messages.ts";
+import type { Head } from "../../core/wire/generated/messages.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import { faultOf } from "../chunks/bad-copies.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";

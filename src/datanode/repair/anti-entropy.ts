@@ -39,7 +39,7 @@ import type { NodeStore } from "../../core/datanode-ports.ts";
 import { CONTROL_CALL_MS, MIB } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { ABSENT, ballotIn } from "../../core/register/ballot.ts";
-import type { Compared, HeldRange } from "../../core/wire/messages.ts";
+import type { Compared, HeldRange } from "../../core/wire/generated/messages.ts";
 import { parseRowName } from "../../core/wire/owned-chunk.ts";
 import { RateLimit } from "../../core/workers/rate-limit.ts";
 import type { Worker } from "../../core/workers/worker.ts";

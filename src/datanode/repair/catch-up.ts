@@ -25,7 +25,7 @@ import type { Runtime } from "../../core/ports.ts";
 import { compareBallots, isAbsent } from "../../core/register/ballot.ts";
 import { reachesIn, readNeed } from "../../core/register/quorum.ts";
 import { mapCodec } from "../../core/wire/codec.ts";
-import type { Change, ReplicaSet } from "../../core/wire/messages.ts";
+import type { Change, ReplicaSet } from "../../core/wire/generated/messages.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import type { Workers } from "../../core/workers/workers.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";

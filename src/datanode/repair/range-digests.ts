@@ -18,7 +18,7 @@ import type { ChunkRow, HeldFile, NodeStore } from "../../core/datanode-ports.ts
 import { BATCH_BYTES_MAX } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { PAGE_BYTES } from "../../core/store-page.ts";
-import type { Compare, Compared, HeldRange } from "../../core/wire/messages.ts";
+import type { Compare, Compared, HeldRange } from "../../core/wire/generated/messages.ts";
 import type { OwnedChunk } from "../../core/wire/owned-chunk.ts";
 import { parseRowName, rowName } from "../../core/wire/owned-chunk.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";

@@ -26,7 +26,7 @@ import type { Runtime } from "../../core/ports.ts";
 import { isInline } from "../../core/register/head.ts";
 import { confirmsOf, versionsOf } from "../../core/register/holdings.ts";
 import { readableHead } from "../../core/wire/codec.ts";
-import type { Confirm, Finding, Head } from "../../core/wire/messages.ts";
+import type { Confirm, Finding, Head } from "../../core/wire/generated/messages.ts";
 import { parseRowName, rowName } from "../../core/wire/owned-chunk.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import type { Workers } from "../../core/workers/workers.ts";

@@ -6,7 +6,7 @@ import { SCAN_PAGE_MAX } from "../../core/limits.ts";
 import type { Caller } from "../../core/ports.ts";
 import { isLive } from "../../core/register/head.ts";
 import { readableHead } from "../../core/wire/codec.ts";
-import type { BucketNamesReply } from "../../core/wire/messages.ts";
+import type { BucketNamesReply } from "../../core/wire/generated/messages.ts";
 import { pathPages, type Source } from "./store-pages.ts";
 
 const PREFIX = bucketName("/");

@@ -11,7 +11,7 @@ import type { NodeStore, StoredChange } from "../../core/datanode-ports.ts";
 import { CHANGES_MAX, CHANGES_WAIT_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { failureAnswer } from "../../core/wire/failure.ts";
-import type { AnswerBody, Change, Changes, ClockReport, HeardDisk, NodeHealth } from "../../core/wire/messages.ts";
+import type { AnswerBody, Change, Changes, ClockReport, HeardDisk, NodeHealth } from "../../core/wire/generated/messages.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Reply } from "./commit-batch.ts";
 import type { Replica } from "./replica.ts";

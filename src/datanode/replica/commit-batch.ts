@@ -4,7 +4,7 @@ import type { Path } from "../../core/base/ids.ts";
 import type { AcceptWrite, ContentWrite, ErasedFile, ErasureWrite, NodeWrites, Trim } from "../../core/datanode-ports.ts";
 import { ABSENT } from "../../core/register/ballot.ts";
 import type { BallotCounter } from "../../core/register/counter.ts";
-import type { Accept, AnswerBody, Ballot, Erase, Fetch, Prepare, Read, RequestBody } from "../../core/wire/messages.ts";
+import type { Accept, AnswerBody, Ballot, Erase, Fetch, Prepare, Read, RequestBody } from "../../core/wire/generated/messages.ts";
 
 const OPERATIONS_LOGGED_MAX = 20;
 

@@ -8,7 +8,7 @@ import { ABSENT, ballotIn, isAbsent, sameBallot } from "../../core/register/ball
 import type { Erasures } from "../../core/register/erased.ts";
 import { newestStamp } from "../../core/register/head.ts";
 import { headCodec } from "../../core/wire/codec.ts";
-import type { Ballot } from "../../core/wire/messages.ts";
+import type { Ballot } from "../../core/wire/generated/messages.ts";
 import {
   type AcceptedValue,
   type CommitBatch,

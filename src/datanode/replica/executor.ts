@@ -15,7 +15,7 @@ import { Erasures } from "../../core/register/erased.ts";
 import { headAlone, keptVersion } from "../../core/register/head.ts";
 import { headCodec } from "../../core/wire/codec.ts";
 import { failureAnswer } from "../../core/wire/failure.ts";
-import { type Accept, type AnswerBody, type Fetch, type Prepare, type Read, Want } from "../../core/wire/messages.ts";
+import { type Accept, type AnswerBody, type Fetch, type Prepare, type Read, Want } from "../../core/wire/generated/messages.ts";
 import {
   type AcceptedValue,
   type CommitBatch,

@@ -16,7 +16,7 @@ import { COMMIT_REQUESTS_MAX } from "../../core/limits.ts";
 import type { Runtime, Span, Tracer } from "../../core/ports.ts";
 import type { BallotCounter } from "../../core/register/counter.ts";
 import { errorOf, failureAnswer } from "../../core/wire/failure.ts";
-import type { Chosen, RequestBody } from "../../core/wire/messages.ts";
+import type { Chosen, RequestBody } from "../../core/wire/generated/messages.ts";
 import {
   type AcceptedValue,
   CommitBatch,

@@ -24,7 +24,7 @@ import {
 import { nodeOf } from "../../core/cluster/map/map.ts";
 import type { NodeStore, NodeWrites } from "../../core/datanode-ports.ts";
 import type { DiskWitness, Runtime } from "../../core/ports.ts";
-import type { ClusterMap, HeardDisk, Hello, Run } from "../../core/wire/messages.ts";
+import type { ClusterMap, HeardDisk, Hello, Run } from "../../core/wire/generated/messages.ts";
 
 /**
  * The minimum interval between commits that also store the records of other disks. Each of those writes one more database page.

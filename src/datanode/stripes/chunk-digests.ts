@@ -11,7 +11,7 @@ import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluste
 import { fingerprintOf, newFingerprintKey } from "../../core/erasure/fingerprint.ts";
 import { MIB, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
-import type { KnownDigest } from "../../core/wire/messages.ts";
+import type { KnownDigest } from "../../core/wire/generated/messages.ts";
 import type { Holders } from "../chunks/shard-holders.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";

@@ -5,7 +5,7 @@ import { codeFor, isSameCode, shardHoldersOf } from "../../core/cluster/capacity
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
 import type { StripeRow } from "../../core/datanode-ports.ts";
 import { roleForChunk } from "../../core/register/holdings.ts";
-import type { ClusterMap } from "../../core/wire/messages.ts";
+import type { ClusterMap } from "../../core/wire/generated/messages.ts";
 import { NO_HOLDER } from "../../core/wire/stripe.ts";
 
 /** The kinds of step, ordered from the most to the least urgent. */

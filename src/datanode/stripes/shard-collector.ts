@@ -19,7 +19,7 @@ import { orphanAgeMs } from "../../core/cluster/retention/retention.ts";
 import type { NodeStore } from "../../core/datanode-ports.ts";
 import { CONTROL_CALL_MS, SHARDS_ASKED_MAX } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
-import { type Configuration, Standing } from "../../core/wire/messages.ts";
+import { type Configuration, Standing } from "../../core/wire/generated/messages.ts";
 import { chunkOfShard, type ShardName } from "../../core/wire/stripe.ts";
 import { RateLimit } from "../../core/workers/rate-limit.ts";
 import type { Worker } from "../../core/workers/worker.ts";

@@ -4,7 +4,7 @@
  */
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { ParityFingerprint } from "../../core/erasure/parity-fingerprint.ts";
-import type { VouchedParity } from "../../core/wire/messages.ts";
+import type { VouchedParity } from "../../core/wire/generated/messages.ts";
 import type { ShardName } from "../../core/wire/stripe.ts";
 
 /** The replicas ask right after the last shard of a stripe is stored, so this only has to exceed the shards in transit. */

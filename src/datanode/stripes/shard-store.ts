@@ -20,7 +20,7 @@ import { fingerprintOf } from "../../core/erasure/fingerprint.ts";
 import { ParityFingerprint } from "../../core/erasure/parity-fingerprint.ts";
 import { CHUNK_BYTES_MAX } from "../../core/limits.ts";
 import type { OpenedChunk, Receipt, Runtime } from "../../core/ports.ts";
-import type { Vouch, Vouched, VouchedParity, VouchParity } from "../../core/wire/messages.ts";
+import type { Vouch, Vouched, VouchedParity, VouchParity } from "../../core/wire/generated/messages.ts";
 import { checksumOfShard, chunkOfShard, type ShardName } from "../../core/wire/stripe.ts";
 import { WorkQueue } from "../../core/workers/work-queue.ts";
 import type { Workers } from "../../core/workers/workers.ts";

@@ -14,7 +14,7 @@ import { standingOf } from "../../core/cluster/map/standing.ts";
 import type { ChunkFiles, ChunkRow, NodeStore, NodeWrites } from "../../core/datanode-ports.ts";
 import { SCAN_PAGE_MAX } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
-import { type ClusterMap, NodeState } from "../../core/wire/messages.ts";
+import { type ClusterMap, NodeState } from "../../core/wire/generated/messages.ts";
 import { rowName } from "../../core/wire/owned-chunk.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { StripeRecords } from "../chunks/stripe-records.ts";

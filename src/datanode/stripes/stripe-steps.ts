@@ -18,7 +18,7 @@ import { type EncodedStripe, encodeStripe } from "../../core/erasure/encode-stri
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { partsOfId } from "../../core/wire/extents.ts";
-import { type ChunkAt, NodeState, type Stripe } from "../../core/wire/messages.ts";
+import { type ChunkAt, NodeState, type Stripe } from "../../core/wire/generated/messages.ts";
 import {
   awaitsScrub,
   checksumOfShard,

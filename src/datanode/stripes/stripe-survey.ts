@@ -8,7 +8,7 @@ import { type ChunkId, type NodeNumber, nodeName } from "../../core/base/ids.ts"
 import { EMPTY_PLACE } from "../../core/cluster/capacity/storage.ts";
 import { chunkPartitionOf, configurationOf, isReplica } from "../../core/cluster/map/map.ts";
 import type { StripeRow } from "../../core/datanode-ports.ts";
-import { NodeState, type StorageReport } from "../../core/wire/messages.ts";
+import { NodeState, type StorageReport } from "../../core/wire/generated/messages.ts";
 import { NO_HOLDER } from "../../core/wire/stripe.ts";
 import { type ChunkState, type NextStep, nextStep } from "./next-step.ts";
 

@@ -8,7 +8,7 @@ import type { ChunkId } from "../../core/base/ids.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
 import type { ChunkRow } from "../../core/datanode-ports.ts";
 import type { BulkHandler } from "../../core/ports.ts";
-import type { Recheck, StorageReport } from "../../core/wire/messages.ts";
+import type { Recheck, StorageReport } from "../../core/wire/generated/messages.ts";
 import { chunkOfShard, isShardName, NO_HOLDER } from "../../core/wire/stripe.ts";
 import type { CopyFault, CopyFaults } from "../health/copy-faults.ts";
 import type { LoadMeter } from "../health/load-meter.ts";

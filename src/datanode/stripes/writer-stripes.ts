@@ -18,7 +18,7 @@ import { hasRightParity } from "../../core/erasure/parity-fingerprint.ts";
 import { CONTROL_CALL_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { roleForChunk } from "../../core/register/holdings.ts";
-import type { Inspected, RecordStripe, Stripe } from "../../core/wire/messages.ts";
+import type { Inspected, RecordStripe, Stripe } from "../../core/wire/generated/messages.ts";
 import {
   awaitsScrub,
   hasSameShards,

@@ -40,7 +40,7 @@ import type { Periods } from "../../core/cluster/retention/versioning.ts";
 import { datesAhead } from "../../core/cluster/time/steps.ts";
 import { SETTINGS_KNOWN_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
-import type { NameEntry } from "../../core/wire/messages.ts";
+import type { NameEntry } from "../../core/wire/generated/messages.ts";
 import { BUCKET_NAME_RULE, isBucketName } from "./bucket-name.ts";
 import { BucketSizes } from "./bucket-sizes.ts";
 import { clearMark, setMark } from "./deletion-mark.ts";

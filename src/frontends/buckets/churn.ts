@@ -9,7 +9,7 @@ import { sumBy } from "../../core/base/arithmetic.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { codeOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
-import type { ListEntry, Version } from "../../core/wire/messages.ts";
+import type { ListEntry, Version } from "../../core/wire/generated/messages.ts";
 import { oldBytesOf } from "./old-data.ts";
 import { usageOf } from "./usage.ts";
 

@@ -5,7 +5,7 @@
 import type { Client } from "../../client/client.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
 import type { Runtime } from "../../core/ports.ts";
-import type { ClusterMap } from "../../core/wire/messages.ts";
+import type { ClusterMap } from "../../core/wire/generated/messages.ts";
 import { emptyRecord, provisionRegister, RECORD_TIMEOUT_MS } from "./provision-record.ts";
 
 /** Ends the offer. A failure is ignored, because it only lets the offer appear again. */

@@ -4,7 +4,7 @@ import { rulesInForce } from "../../core/bucket-settings/settings.ts";
 import { tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
 import { dateAtMs, doubtMs } from "../../core/cluster/time/steps.ts";
 import { UPLOAD_KEPT_MS } from "../../core/limits.ts";
-import type { ClockSteps, Policy } from "../../core/wire/messages.ts";
+import type { ClockSteps, Policy } from "../../core/wire/generated/messages.ts";
 import type { Bucket } from "./buckets.ts";
 
 /** One line for each kind of data that only the unconfirmed jumps keep. `nowMs` includes these jumps. */

@@ -15,7 +15,7 @@ import { LOCK, withoutLock } from "../../core/cluster/retention/locks.ts";
 import { countsOldVersions } from "../../core/cluster/retention/mirror-keep.ts";
 import { OPERATION_BUDGET_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 import { bucketOf } from "./bucket-name.ts";
 import { BucketSizes } from "./bucket-sizes.ts";
 import { hasBindingRule, KnownRules } from "./known-rules.ts";

@@ -10,7 +10,7 @@ import type { BucketSettings } from "../../core/bucket-settings/settings.ts";
 import { isKeeping } from "../../core/cluster/retention/mirror-keep.ts";
 import type { Periods } from "../../core/cluster/retention/versioning.ts";
 import { FILES_IN_FLIGHT, PARTS_MAX } from "../../core/limits.ts";
-import type { Reclaimable, UsageReply } from "../../core/wire/messages.ts";
+import type { Reclaimable, UsageReply } from "../../core/wire/generated/messages.ts";
 
 /** Counting takes a listing for each upload, and a read for each part. */
 const UPLOADS_COUNTED_MAX = 1_000;

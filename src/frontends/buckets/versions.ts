@@ -10,7 +10,7 @@ import { codeOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { isKept, type Periods } from "../../core/cluster/retention/versioning.ts";
 import { CLOCK_AGREEMENT_MS } from "../../core/limits.ts";
-import type { TimeSpan, Version } from "../../core/wire/messages.ts";
+import type { TimeSpan, Version } from "../../core/wire/generated/messages.ts";
 
 export const NULL = "null";
 

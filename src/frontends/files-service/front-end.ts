@@ -5,7 +5,7 @@ import { codeOf, ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import { INLINE_BYTES_MAX, KIB } from "../../core/limits.ts";
 import type { Timers } from "../../core/ports.ts";
 import { codecOf, PARTS_MAX } from "../../core/wire/codec.ts";
-import type { FileChangeReply, FileReply, MessageName, Messages, PutFilePiece } from "../../core/wire/messages.ts";
+import type { FileChangeReply, FileReply, MessageName, Messages, PutFilePiece } from "../../core/wire/generated/messages.ts";
 import type { Clients } from "./clients.ts";
 import { MessageMemory } from "./message-memory.ts";
 import { FileOperations, type OpenedFile } from "./operations.ts";

@@ -28,7 +28,7 @@ import {
   type PutFileRequest,
   type StatFileRequest,
   type Version,
-} from "../../core/wire/messages.ts";
+} from "../../core/wire/generated/messages.ts";
 import { pageOfLeftOut } from "../buckets/left-out.ts";
 
 /** Pages of these sizes stay below the 4 MiB that gRPC clients accept by default. */

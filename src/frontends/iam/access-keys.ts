@@ -12,7 +12,7 @@ import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/bas
 import { isUsersAccount } from "../../core/cluster/accounts.ts";
 import { OPERATION_BUDGET_MS } from "../../core/limits.ts";
 import type { Cancel, Clock, Timers } from "../../core/ports.ts";
-import type { SigningKey } from "../../core/wire/messages.ts";
+import type { SigningKey } from "../../core/wire/generated/messages.ts";
 import type { Secret } from "../s3-protocol/secrets.ts";
 import type { AccessKey } from "./keys/open-keys.ts";
 import type { Caller } from "./policy/decide.ts";

@@ -3,7 +3,7 @@
 import type { Client } from "../../client/client.ts";
 import { isOpen } from "../../core/cluster/accounts.ts";
 import type { Runtime } from "../../core/ports.ts";
-import { type Account, SecurityMode } from "../../core/wire/messages.ts";
+import { type Account, SecurityMode } from "../../core/wire/generated/messages.ts";
 import { type AccessKeys, hasExpired } from "./access-keys.ts";
 import { type AnyCaller, type EffectiveGrant, effectiveGrants, hypotheticalContext } from "./effective-grants.ts";
 import { listedKeys } from "./listed-keys.ts";

@@ -7,7 +7,7 @@ import { retry } from "../../core/base/concurrency/retry.ts";
 import { codeOf, lostRace } from "../../core/base/errors.ts";
 import { ROOT } from "../../core/base/path.ts";
 import { DATE_MS_MAX, METADATA_BYTES_MAX, RACE_ATTEMPTS_MAX } from "../../core/limits.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 import { MountError } from "./errors.ts";
 import type { Changes, Node } from "./node.ts";
 import { attributesOf, metadataOf, NUMBERED_BY_PATH, ownerOf, storedMode } from "./stat.ts";

@@ -9,7 +9,7 @@ import type { Path } from "../../core/base/ids.ts";
 import { markerOf } from "../../core/base/register-name.ts";
 import { RETRY_BASE_MS, RETRY_MAX_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
-import type { NamePage } from "../../core/wire/messages.ts";
+import type { NamePage } from "../../core/wire/generated/messages.ts";
 import { BestEffortRequests } from "../buckets/best-effort.ts";
 import { MountError } from "./errors.ts";
 import type { ListedName, NamesPage, Place } from "./view.ts";

@@ -30,7 +30,7 @@ import {
 import { PATH_BYTES_MAX, QUORUM_TIMEOUT_MS, RACE_ATTEMPTS_MAX } from "../../core/limits.ts";
 import { fileIdOf } from "../../core/register/file-id.ts";
 import { isSealed } from "../../core/register/sealed.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 import { MountError, mountErrorOf } from "./errors.ts";
 import type { Node } from "./node.ts";
 import type { CommitReason, OpenFile } from "./open-file.ts";

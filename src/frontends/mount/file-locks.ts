@@ -14,7 +14,7 @@ import type { Cancel } from "../../core/ports.ts";
 import { fileIdOf } from "../../core/register/file-id.ts";
 import { isLive } from "../../core/register/head.ts";
 import { holdingsConflict, holdsAnything, locksConflict } from "../../core/register/leases.ts";
-import type { Head, Lease } from "../../core/wire/messages.ts";
+import type { Head, Lease } from "../../core/wire/generated/messages.ts";
 import { MountError } from "./errors.ts";
 import type { LockedContent } from "./locked-content.ts";
 import { type LeasePorts, NO_LOCKS, OwnLease, SOLE, SOLE_MAPPED, type Terms } from "./locks/lease.ts";

@@ -12,7 +12,7 @@ import type { Log, Runtime } from "../../core/ports.ts";
 import { isMoving } from "../../core/register/file-id.ts";
 import { isInline } from "../../core/register/head.ts";
 import { isSealed } from "../../core/register/sealed.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 import { Buckets } from "../buckets/buckets.ts";
 import { RecentValues } from "../buckets/recent.ts";
 import { coverageOf, type PastStore } from "../past/coverage.ts";

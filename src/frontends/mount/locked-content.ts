@@ -3,7 +3,7 @@
 import { createAlone } from "../../client/files/one-winner.ts";
 import { codeOf } from "../../core/base/errors.ts";
 import { fileIdOf } from "../../core/register/file-id.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 import { commit, giveUp } from "./commit.ts";
 import { MountError } from "./errors.ts";
 import { isSharedMemory, protectedNames } from "./locks/sqlite-files.ts";

@@ -1,7 +1,7 @@
 /** The mount's state for one file or directory that the kernel has looked up. */
 import type { Path } from "../../core/base/ids.ts";
 import { markerOf } from "../../core/base/register-name.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 import { KernelCache } from "./kernel-cache.ts";
 import type { OpenFile } from "./open-file.ts";
 import type { FileType, NodeId, Owner, Time } from "./types.ts";

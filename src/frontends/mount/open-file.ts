@@ -14,7 +14,7 @@ import type { Path } from "../../core/base/ids.ts";
 import { Journal } from "../../core/base/journal.ts";
 import { MIB } from "../../core/limits.ts";
 import type { Spool } from "../../core/ports.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 import type { MountError } from "./errors.ts";
 import { type HandleId, type OpenFlags, UNKNOWN_PID } from "./types.ts";
 

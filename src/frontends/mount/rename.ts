@@ -14,7 +14,7 @@ import { ownKeepMs } from "../../core/cluster/retention/mirror-keep.ts";
 import { FILES_IN_FLIGHT, RACE_ATTEMPTS_MAX } from "../../core/limits.ts";
 import { fileIdOf } from "../../core/register/file-id.ts";
 import { chunksOf } from "../../core/wire/extents.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 import { bucketOf } from "../buckets/bucket-name.ts";
 import { checkBucketRename } from "../buckets/bucket-rename.ts";
 import { commit } from "./commit.ts";

@@ -11,7 +11,7 @@ import { codeOf, isOperatingFailure, messageOf } from "../../core/base/errors.ts
 import type { Path } from "../../core/base/ids.ts";
 import { FILES_IN_FLIGHT } from "../../core/limits.ts";
 import type { Cancel, Runtime } from "../../core/ports.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 import { defaultRetention } from "../buckets/object-writes.ts";
 import type { BucketRules } from "./bucket-rules.ts";
 import type { Node } from "./node.ts";

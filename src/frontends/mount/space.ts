@@ -5,7 +5,7 @@ import { isOperatingFailure } from "../../core/base/errors.ts";
 import { diskBytesPerByte } from "../../core/cluster/capacity/storage.ts";
 import { totalSpaceOf } from "../../core/cluster/capacity/total-space.ts";
 import type { Clock } from "../../core/ports.ts";
-import { NodeState, type StatusReply } from "../../core/wire/messages.ts";
+import { NodeState, type StatusReply } from "../../core/wire/generated/messages.ts";
 import type { Quota } from "./quotas.ts";
 import type { Space } from "./types.ts";
 

@@ -8,7 +8,7 @@ import { codeOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import type { Clock } from "../../core/ports.ts";
 import { fileIdOf } from "../../core/register/file-id.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 import type { Node } from "./node.ts";
 
 /** The longest time between the last commit of a temporary file and its rename. */

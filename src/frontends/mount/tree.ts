@@ -14,7 +14,7 @@ import { ROOT } from "../../core/base/path.ts";
 import { isAtOrBelow, markerOf } from "../../core/base/register-name.ts";
 import type { Runtime, Spool } from "../../core/ports.ts";
 import { fileIdOf } from "../../core/register/file-id.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 import { BucketRules } from "./bucket-rules.ts";
 import type { Catalogue } from "./catalogue.ts";
 import { MountError } from "./errors.ts";

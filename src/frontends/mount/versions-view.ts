@@ -7,7 +7,7 @@ import type { VersionsOptions } from "../../client/types.ts";
 import { codeOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { joinPath } from "../../core/base/path.ts";
-import { Kind, type Version } from "../../core/wire/messages.ts";
+import { Kind, type Version } from "../../core/wire/generated/messages.ts";
 import type { Catalogue } from "./catalogue.ts";
 import { type FindOptions, type FoundEntry, inlineOf, type NamesPage, type Place, typeOf, type View } from "./view.ts";
 

@@ -6,7 +6,7 @@ import { QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { isInline } from "../../core/register/head.ts";
 import { isSealed } from "../../core/register/sealed.ts";
-import { Kind, type Version } from "../../core/wire/messages.ts";
+import { Kind, type Version } from "../../core/wire/generated/messages.ts";
 import type { FileType } from "./types.ts";
 
 /** The result of looking up a name. */

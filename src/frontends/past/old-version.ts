@@ -5,7 +5,7 @@ import type { ObjectCopyOptions } from "../../client/objects.ts";
 import type { RestoreResult } from "../../client/types.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { privateHeaders } from "../../core/bucket-settings/public-acl.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 import { storedId } from "../buckets/versions.ts";
 import { MADE_BY, PUBLIC_ACL } from "../s3-protocol/attributes.ts";
 

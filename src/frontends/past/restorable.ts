@@ -5,7 +5,7 @@ import { typedName } from "../../core/base/path.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { rulesInForce } from "../../core/bucket-settings/settings.ts";
 import { expiresAtMs, ruleApplies } from "../../core/cluster/retention/lifecycle.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 import { bucketOf } from "../buckets/bucket-name.ts";
 import type { PastStore } from "./coverage.ts";
 import { damageOf } from "./readable.ts";

@@ -5,7 +5,7 @@ import type { Path } from "../../core/base/ids.ts";
 import { directoriesAbove, markerOf } from "../../core/base/register-name.ts";
 import type { WindowClocks } from "../../core/cluster/retention/window.ts";
 import { FILES_IN_FLIGHT } from "../../core/limits.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 import { bucketOf } from "../buckets/bucket-name.ts";
 import { type Coverage, coverageOf, type PastStore } from "./coverage.ts";
 import { contentKey, isReversed, isS3Copy, type Reversal } from "./old-version.ts";

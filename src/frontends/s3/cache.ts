@@ -1,7 +1,7 @@
 /** The chunk cache of `qdfs s3 --cache`. Each request still reads the object's head, with the permissions of its signer. */
 import { metric } from "../../core/base/metrics/exposition.ts";
 import type { CacheRead, Cancel, ChunkCache, OpenChunkCache, Runtime } from "../../core/ports.ts";
-import type { ClusterMap } from "../../core/wire/messages.ts";
+import type { ClusterMap } from "../../core/wire/generated/messages.ts";
 
 /** How often an idle gateway checks whether the cache must be encrypted. */
 const CHECK_MS = 5_000;

@@ -11,7 +11,7 @@ import { hostOf, isLocalOnly } from "../../core/cluster/map/hosts.ts";
 import { NO_ADDRESS } from "../../core/cluster/map/map.ts";
 import { standingOf } from "../../core/cluster/map/standing.ts";
 import { superNodeName, superNodesOf } from "../../core/cluster/map/supernodes.ts";
-import { type Node, Standing } from "../../core/wire/messages.ts";
+import { type Node, Standing } from "../../core/wire/generated/messages.ts";
 import { canReadAll, canWriteAll } from "./health.ts";
 
 const LOCAL_HOST = "localhost";

@@ -6,7 +6,7 @@ import { lacksShards, type ObservedMap, writableWith } from "../../core/cluster/
 import { hostOf } from "../../core/cluster/map/hosts.ts";
 import { isGone } from "../../core/cluster/map/standing.ts";
 import type { Clock } from "../../core/ports.ts";
-import type { Configuration } from "../../core/wire/messages.ts";
+import type { Configuration } from "../../core/wire/generated/messages.ts";
 
 /** How long a result is cached. Health checks are unauthenticated, so they must not each query the DataNodes. */
 const KNOWN_MS = 250;

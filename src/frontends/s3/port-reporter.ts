@@ -3,7 +3,7 @@
 import type { Client } from "../../client/client.ts";
 import { messageOf } from "../../core/base/errors.ts";
 import type { Cancel, Runtime } from "../../core/ports.ts";
-import type { GatewayPort } from "../../core/wire/messages.ts";
+import type { GatewayPort } from "../../core/wire/generated/messages.ts";
 import { providerReports } from "../iam/oidc/provider-reports.ts";
 import type { SingleSignOn } from "../iam/oidc/single-sign-on.ts";
 import type { Validity } from "./certificate-metrics.ts";

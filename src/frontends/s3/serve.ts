@@ -33,7 +33,7 @@ import { formatAddress } from "../../core/base/units.ts";
 import { hostOf, isWildcard } from "../../core/cluster/map/hosts.ts";
 import { DRAIN_MS, S3_SOLE_REPLICA_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
-import type { GatewayPort } from "../../core/wire/messages.ts";
+import type { GatewayPort } from "../../core/wire/generated/messages.ts";
 import { Buckets } from "../buckets/buckets.ts";
 import { type AccessKeys, type KeyAlias, keysOfAccounts } from "../iam/access-keys.ts";
 import type { AccessKey } from "../iam/keys/open-keys.ts";

@@ -2,7 +2,7 @@
 import type { DriveSpace } from "../../adapters/storage/files/drive-space.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { formatSize } from "../../core/base/units.ts";
-import type { NodeStatus } from "../../core/wire/messages.ts";
+import type { NodeStatus } from "../../core/wire/generated/messages.ts";
 
 const HEADROOM_SHARE = 0.05;
 

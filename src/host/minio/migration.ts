@@ -17,7 +17,7 @@ import type { Batch, Reporter } from "../../core/base/reporter.ts";
 import { oneLine } from "../../core/base/text.ts";
 import { formatMany, formatSize } from "../../core/base/units.ts";
 import { FILES_IN_FLIGHT } from "../../core/limits.ts";
-import { NodeState, type NodeStatus } from "../../core/wire/messages.ts";
+import { NodeState, type NodeStatus } from "../../core/wire/generated/messages.ts";
 import { Buckets } from "../../frontends/buckets/buckets.ts";
 import { LeftOutRecord } from "../../frontends/buckets/left-out.ts";
 import { compareAccess } from "../../frontends/iam/gains/compare.ts";

@@ -7,7 +7,7 @@ import { type Code, DROP_COPIES_AFTER_MS } from "../../core/cluster/capacity/sto
 import { fitWeights, weightOfSize } from "../../core/cluster/capacity/weights.ts";
 import { firstAssignment } from "../../core/cluster/map/placement.ts";
 import { DATANODE_RESERVE_BYTES, FREE_BYTES_MIN, MIB, SUPERNODE_RESERVE_BYTES } from "../../core/limits.ts";
-import { type ClusterMap, NodeState } from "../../core/wire/messages.ts";
+import { type ClusterMap, NodeState } from "../../core/wire/generated/messages.ts";
 import { headroomBytes } from "./headroom.ts";
 import { SpaceEstimate } from "./room.ts";
 

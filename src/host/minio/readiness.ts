@@ -2,7 +2,7 @@
 import { nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
 import { standingOf } from "../../core/cluster/map/standing.ts";
-import { NodeState, type NodeStatus, Standing, type StatusReply } from "../../core/wire/messages.ts";
+import { NodeState, type NodeStatus, Standing, type StatusReply } from "../../core/wire/generated/messages.ts";
 
 /** The sizes are 0 until the DataNode's first heartbeat. */
 export function hasReportedSpace({ node, freeBytes, usedBytes }: NodeStatus): boolean {

@@ -11,7 +11,7 @@ import { codeFor } from "../../core/cluster/capacity/storage.ts";
 import { fileSystemOf, totalSpaceOf } from "../../core/cluster/capacity/total-space.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import { KIB, MIB } from "../../core/limits.ts";
-import type { ClusterMap, NodeStatus } from "../../core/wire/messages.ts";
+import type { ClusterMap, NodeStatus } from "../../core/wire/generated/messages.ts";
 
 /** What a version takes at each replica beyond its content: its head, and its entries in the indexes. */
 export const VERSION_OVERHEAD_BYTES = 2_048;

@@ -7,7 +7,7 @@ import { formatCode } from "../../core/cluster/capacity/storage.ts";
 import { hasFeature } from "../../core/cluster/levels/features.ts";
 import { formatQuorum, type QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
 import { ownStoreFlags } from "../../core/doctor/other-port.ts";
-import type { SetStorageRequest } from "../../core/wire/messages.ts";
+import type { SetStorageRequest } from "../../core/wire/generated/messages.ts";
 import { applyOnce, type Starter, warnNotApplied } from "./start-record.ts";
 
 /** Calls `set` if the quorum is due. Returns whether the declaration is recorded. */

@@ -11,7 +11,7 @@ import { QdfsError } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { isLeaderless, superNodeName } from "../../core/cluster/map/supernodes.ts";
 import { CLUSTER_START_MS, CONNECT_MS } from "../../core/limits.ts";
-import { NodeState, SecurityMode } from "../../core/wire/messages.ts";
+import { NodeState, SecurityMode } from "../../core/wire/generated/messages.ts";
 import type { ReadyLine } from "./child-protocol.ts";
 import { type ChildOptions, ChildServer } from "./child-server.ts";
 import { type DirectoryProblem, DirectoryReport } from "./directory-report.ts";

@@ -8,7 +8,7 @@ import { shellCommand } from "../../core/base/shell.ts";
 import { parseAddress } from "../../core/base/units.ts";
 import { isNewerMap } from "../../core/cluster/map/map.ts";
 import { memberWith, superNodeName } from "../../core/cluster/map/supernodes.ts";
-import { type ClusterMap, SecurityMode } from "../../core/wire/messages.ts";
+import { type ClusterMap, SecurityMode } from "../../core/wire/generated/messages.ts";
 import { SUPER } from "./up-directory.ts";
 
 /** The directories of SuperNodes. Their ports must stay below the first HTTP port, which is 80 higher. */

@@ -9,7 +9,7 @@ import { joinPath, ROOT } from "../../core/base/path.ts";
 import { directoriesAbove, markerOf, unmarked } from "../../core/base/register-name.ts";
 import { nameBelow } from "../../core/base/relative-path.ts";
 import { refuseSealed } from "../../core/register/sealed.ts";
-import { Kind, type ListEntry } from "../../core/wire/messages.ts";
+import { Kind, type ListEntry } from "../../core/wire/generated/messages.ts";
 import { findLeftOut } from "../../frontends/buckets/left-out.ts";
 import { author } from "../local/author.ts";
 import { SYNC_REPLACES } from "../local/local-failure.ts";

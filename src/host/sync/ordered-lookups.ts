@@ -8,7 +8,7 @@ import type { Path } from "../../core/base/ids.ts";
 import { isMarker, markerOf, unmarked } from "../../core/base/register-name.ts";
 import { compareUtf8 } from "../../core/base/utf8-order.ts";
 import { LIST_PAGE_MAX } from "../../core/limits.ts";
-import type { ListEntry } from "../../core/wire/messages.ts";
+import type { ListEntry } from "../../core/wire/generated/messages.ts";
 import { fileAbove } from "./collisions.ts";
 
 export class OrderedLookups {

@@ -2,7 +2,7 @@
 import type { NodeNumber } from "../../core/base/ids.ts";
 import type { ControlDialer, Runtime } from "../../core/ports.ts";
 import type { CatalogueStore } from "../../core/supernode-ports.ts";
-import type { ClusterMap, HeartbeatRequest } from "../../core/wire/messages.ts";
+import type { ClusterMap, HeartbeatRequest } from "../../core/wire/generated/messages.ts";
 import type { Workers } from "../../core/workers/workers.ts";
 import type { Nodes } from "../membership/nodes.ts";
 import type { GenerationGuard } from "../recovery/generation-guard.ts";

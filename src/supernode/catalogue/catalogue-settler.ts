@@ -17,7 +17,7 @@ import { configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { isDamagedEverywhere } from "../../core/register/damaged-head.ts";
-import { type Configuration, Want } from "../../core/wire/messages.ts";
+import { type Configuration, Want } from "../../core/wire/generated/messages.ts";
 import type { Nodes } from "../membership/nodes.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { Candidate, PendingFile } from "./pending-file.ts";

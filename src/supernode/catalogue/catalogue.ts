@@ -21,8 +21,8 @@ import { compareBallots, formatBallot, isAbsent } from "../../core/register/ball
 import { headAlone, NO_VERSION } from "../../core/register/head.ts";
 import type { CatalogueStore, CatalogueWrites, HeardCommits, ListedFile } from "../../core/supernode-ports.ts";
 import { headCodec } from "../../core/wire/codec.ts";
+import { type Ballot, type ChangeBatch, type ClusterMap, type Held, Kind } from "../../core/wire/generated/messages.ts";
 import { type HeadSummary, summarizeHead } from "../../core/wire/head-summary.ts";
-import { type Ballot, type ChangeBatch, type ClusterMap, type Held, Kind } from "../../core/wire/messages.ts";
 import { FollowedLog } from "./followed-log.ts";
 import { PendingFile } from "./pending-file.ts";
 import { Revisions } from "./revisions.ts";

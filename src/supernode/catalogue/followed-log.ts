@@ -9,7 +9,7 @@
  *   from 90 to 130, and an answer that ends at 120 lacks it. An answer that reaches the end of the log lacks nothing.
  */
 import type { Path } from "../../core/base/ids.ts";
-import type { Ballot } from "../../core/wire/messages.ts";
+import type { Ballot } from "../../core/wire/generated/messages.ts";
 
 interface Waiting {
   readonly sequence: number;

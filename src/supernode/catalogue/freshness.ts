@@ -5,7 +5,7 @@ import { distinctSets } from "../../core/cluster/map/replica-sets.ts";
 import { CATALOGUE_BEHIND_MS } from "../../core/limits.ts";
 import type { Clock } from "../../core/ports.ts";
 import { chosenNeed, upToDateSince } from "../../core/register/quorum.ts";
-import type { ClusterMap } from "../../core/wire/messages.ts";
+import type { ClusterMap } from "../../core/wire/generated/messages.ts";
 import type { Catalogue } from "./catalogue.ts";
 
 export class Freshness {

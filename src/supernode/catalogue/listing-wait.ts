@@ -29,7 +29,7 @@ import { hasSeveral } from "../../core/cluster/map/supernodes.ts";
 
 import type { Cancel, Runtime } from "../../core/ports.ts";
 import { chosenNeed, type QuorumRule } from "../../core/register/quorum.ts";
-import type { ClusterMap, ReplicaSet, SequenceAt } from "../../core/wire/messages.ts";
+import type { ClusterMap, ReplicaSet, SequenceAt } from "../../core/wire/generated/messages.ts";
 import type { Nodes } from "../membership/nodes.ts";
 import type { Catalogue } from "./catalogue.ts";
 

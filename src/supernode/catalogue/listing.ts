@@ -6,7 +6,7 @@ import { hasSeveral } from "../../core/cluster/map/supernodes.ts";
 import { partitionsOf, requireMember } from "../../core/cluster/membership/leave.ts";
 import { LIST_PAGE_MAX } from "../../core/limits.ts";
 import type { CatalogueFile, CatalogueStore, FoundNames } from "../../core/supernode-ports.ts";
-import type { Garbage, NamePage, NamesRequest } from "../../core/wire/messages.ts";
+import type { Garbage, NamePage, NamesRequest } from "../../core/wire/generated/messages.ts";
 import {
   type ClusterMap,
   Kind,
@@ -16,7 +16,7 @@ import {
   type ListRequest,
   type UsageReply,
   type UsageRequest,
-} from "../../core/wire/messages.ts";
+} from "../../core/wire/generated/messages.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { Freshness } from "./freshness.ts";
 import type { ListingScope, ListingWait } from "./listing-wait.ts";

@@ -11,7 +11,7 @@ import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { isAnotherIncarnation } from "../../core/cluster/map/lineage.ts";
 import { CHANGES_MAX, CHANGES_WAIT_MS, QUORUM_TIMEOUT_MS, RECONNECT_BASE_MS, RECONNECT_MAX_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
-import type { Node, NodeHealth } from "../../core/wire/messages.ts";
+import type { Node, NodeHealth } from "../../core/wire/generated/messages.ts";
 import type { Nodes } from "../membership/nodes.ts";
 import type { Catalogue } from "./catalogue.ts";
 

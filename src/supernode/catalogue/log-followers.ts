@@ -1,7 +1,7 @@
 /** Follows the change logs of all members, with one LogFollower for each DataNode. */
 import type { NodeNumber } from "../../core/base/ids.ts";
 import type { Runtime } from "../../core/ports.ts";
-import { NodeState } from "../../core/wire/messages.ts";
+import { NodeState } from "../../core/wire/generated/messages.ts";
 import type { Nodes } from "../membership/nodes.ts";
 import type { GenerationGuard } from "../recovery/generation-guard.ts";
 import type { Catalogue } from "./catalogue.ts";

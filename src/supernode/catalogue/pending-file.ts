@@ -8,7 +8,7 @@ import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { compareBallots } from "../../core/register/ballot.ts";
 import { reaches, writeNeed } from "../../core/register/quorum.ts";
 import type { ListedFile } from "../../core/supernode-ports.ts";
-import type { Ballot, Configuration } from "../../core/wire/messages.ts";
+import type { Ballot, Configuration } from "../../core/wire/generated/messages.ts";
 
 /** Ballots of one file that wait to be listed. The lowest is dropped first, because a higher one will supersede it. */
 const CANDIDATES_MAX = 16;

@@ -5,7 +5,7 @@ import { formatDuration } from "../../core/base/units.ts";
 import { orphanAgeMs, tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
 import { UPLOAD_KEPT_MS } from "../../core/limits.ts";
 import type { CatalogueTotals, CatalogueUsage } from "../../core/supernode-ports.ts";
-import type { Garbage, Policy, Reclaimable } from "../../core/wire/messages.ts";
+import type { Garbage, Policy, Reclaimable } from "../../core/wire/generated/messages.ts";
 
 export interface ReclaimableInput {
   readonly policy: Policy;

@@ -14,7 +14,7 @@ import { limitToBudget } from "../../core/base/memory/memory-budget.ts";
 import { checkedDirectory } from "../../core/base/register-name.ts";
 import { MIB } from "../../core/limits.ts";
 import type { Random } from "../../core/ports.ts";
-import type { RevisionsReply, RevisionsRequest } from "../../core/wire/messages.ts";
+import type { RevisionsReply, RevisionsRequest } from "../../core/wire/generated/messages.ts";
 
 /** Files in one answer. A gateway reads the head of each. */
 const PAGE_MAX = 200;

@@ -26,8 +26,8 @@ import {
 import { WATCH_WAIT_MS } from "../../core/limits.ts";
 import type { Cancel, Runtime } from "../../core/ports.ts";
 import type { CatalogueFile, CatalogueStore, ListedChange } from "../../core/supernode-ports.ts";
-import type { WatchedFile, WatchReply, WatchRequest } from "../../core/wire/messages.ts";
-import { Kind } from "../../core/wire/messages.ts";
+import type { WatchedFile, WatchReply, WatchRequest } from "../../core/wire/generated/messages.ts";
+import { Kind } from "../../core/wire/generated/messages.ts";
 import type { Bookmarks } from "./bookmarks.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { Freshness } from "./freshness.ts";

@@ -35,7 +35,7 @@ import { withExpiredMarked } from "../../core/cluster/time/expired-accounts.ts";
 import { systemTimeMs } from "../../core/cluster/time/running-time.ts";
 import { ACCOUNTS_MAX, HEARTBEAT_MS } from "../../core/limits.ts";
 import type { Caller, Clock } from "../../core/ports.ts";
-import type { HeartbeatRequest } from "../../core/wire/messages.ts";
+import type { HeartbeatRequest } from "../../core/wire/generated/messages.ts";
 import {
   type Account,
   type AddAccountRequest,
@@ -48,7 +48,7 @@ import {
   SecurityMode,
   type SigningKey,
   Standing,
-} from "../../core/wire/messages.ts";
+} from "../../core/wire/generated/messages.ts";
 import type { MapInForce } from "./map-in-force.ts";
 
 const ROLES: readonly string[] = ["reader", "editor", "writer", "admin", "gateway", "newcomer"];

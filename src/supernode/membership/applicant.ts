@@ -14,8 +14,8 @@ import { isUntouched, refuseLaterSnapshot } from "../../core/cluster/map/snapsho
 import { standingOf } from "../../core/cluster/map/standing.ts";
 import { START_AS_NEW } from "../../core/cluster/new-directory.ts";
 import { ZONE_CHARS_MAX } from "../../core/limits.ts";
-import type { JoinRequest } from "../../core/wire/messages.ts";
-import { type ClusterMap, type Node, Standing } from "../../core/wire/messages.ts";
+import type { JoinRequest } from "../../core/wire/generated/messages.ts";
+import { type ClusterMap, type Node, Standing } from "../../core/wire/generated/messages.ts";
 import { declaredDead, permanentlyRemoved, requireCluster } from "./membership.ts";
 
 /** An upper bound on the node numbers that a SuperNode can have assigned, unknown to other servers, before losing its disk. */

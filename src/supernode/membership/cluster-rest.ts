@@ -7,7 +7,7 @@ import { ignoreFailure } from "../../core/base/errors.ts";
 import type { NodeNumber } from "../../core/base/ids.ts";
 import { HEARTBEAT_MS, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { Cancel, Runtime } from "../../core/ports.ts";
-import { type HeartbeatRequest, type Node, NodeState } from "../../core/wire/messages.ts";
+import { type HeartbeatRequest, type Node, NodeState } from "../../core/wire/generated/messages.ts";
 import type { NodeLiveness } from "./node-liveness.ts";
 import type { Nodes } from "./nodes.ts";
 

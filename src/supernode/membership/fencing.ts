@@ -21,7 +21,7 @@ import { isReplica } from "../../core/cluster/map/map.ts";
 import { renumbered } from "../../core/cluster/map/rebalance-plan.ts";
 import { distinctSets } from "../../core/cluster/map/replica-sets.ts";
 import { barrierNeed, readNeed } from "../../core/register/quorum.ts";
-import type { ClusterMap, Configuration, Node } from "../../core/wire/messages.ts";
+import type { ClusterMap, Configuration, Node } from "../../core/wire/generated/messages.ts";
 
 /** The configurations of all partitions, with new numbers for those of the node. */
 export function renumberedFor({ partitions }: ClusterMap, node: NodeNumber): readonly Configuration[] {

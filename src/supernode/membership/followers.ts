@@ -4,7 +4,7 @@ import { QdfsError } from "../../core/base/errors.ts";
 import { nodeName } from "../../core/base/ids.ts";
 import { STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
 import type { ControlConnection } from "../../core/ports.ts";
-import type { FollowReply, FollowRequest, Node } from "../../core/wire/messages.ts";
+import type { FollowReply, FollowRequest, Node } from "../../core/wire/generated/messages.ts";
 
 export class Followers {
   readonly #known = new Set<string>();

@@ -32,7 +32,7 @@ import { standingOf } from "../../core/cluster/map/standing.ts";
 import { areForked } from "../../core/cluster/map/votes.ts";
 import { PROBE_MS, RECOVERY_RETRY_MS } from "../../core/limits.ts";
 import type { ControlConnection, ControlDialer, Runtime } from "../../core/ports.ts";
-import { type ClusterMap, type ReplicaSet, Standing } from "../../core/wire/messages.ts";
+import { type ClusterMap, type ReplicaSet, Standing } from "../../core/wire/generated/messages.ts";
 import { askToFollow, Followers } from "./followers.ts";
 import { copied, forked, outdated, stillServed, superseded } from "./replaced.ts";
 

@@ -11,8 +11,8 @@ import { formatDiskRefusal, heardOf, validateLineage } from "../../core/cluster/
 import { PROBE_MS } from "../../core/limits.ts";
 import type { SessionDialer } from "../../core/ports.ts";
 import type { CatalogueStore, HeardCommits } from "../../core/supernode-ports.ts";
-import type { HeardDisk, Run } from "../../core/wire/messages.ts";
-import { type ClusterMap, type Node, NodeState, type SequenceAt } from "../../core/wire/messages.ts";
+import type { HeardDisk, Run } from "../../core/wire/generated/messages.ts";
+import { type ClusterMap, type Node, NodeState, type SequenceAt } from "../../core/wire/generated/messages.ts";
 import type { Membership } from "./membership.ts";
 
 export class JoinChecks {

@@ -3,7 +3,7 @@ import { codeOf, messageOf } from "../../core/base/errors.ts";
 import { isNewerMap } from "../../core/cluster/map/map.ts";
 import type { Log } from "../../core/ports.ts";
 import type { MapStore } from "../../core/supernode-ports.ts";
-import type { ClusterMap } from "../../core/wire/messages.ts";
+import type { ClusterMap } from "../../core/wire/generated/messages.ts";
 
 export class KnownMap {
   readonly #log: Log;

@@ -3,7 +3,7 @@ import type { Gatekeeper } from "../../core/access/gatekeeper.ts";
 import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { Cancel, Runtime } from "../../core/ports.ts";
 import type { LastSeenFile } from "../../core/supernode-ports.ts";
-import type { LastSeen } from "../../core/wire/messages.ts";
+import type { LastSeen } from "../../core/wire/generated/messages.ts";
 import { maintenanceDayAt } from "../../core/workers/daily-maintenance.ts";
 
 const SAVE_MS = 60_000;

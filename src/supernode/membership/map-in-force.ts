@@ -20,7 +20,7 @@ import { firstAssignment } from "../../core/cluster/map/placement.ts";
 import { withQuorumSince } from "../../core/cluster/quorum/quorum-in-force.ts";
 import type { Log, Runtime } from "../../core/ports.ts";
 import type { MapStore } from "../../core/supernode-ports.ts";
-import { type ClusterMap, NodeState } from "../../core/wire/messages.ts";
+import { type ClusterMap, NodeState } from "../../core/wire/generated/messages.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 
 /** What a change has decided: the next map, or the same one, and whatever else its caller wants to know. */

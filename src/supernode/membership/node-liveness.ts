@@ -4,8 +4,8 @@ import { FlapDamping } from "../../core/cluster/health/flap-damping.ts";
 import { DOWN_PHI, PhiDetector, SUSPECT_PHI } from "../../core/cluster/health/phi-detector.ts";
 import { reportsRefusedFiles } from "../../core/cluster/health/refused-files.ts";
 import { FREE_BYTES_MIN, HEARTBEAT_MS } from "../../core/limits.ts";
-import type { HeartbeatRequest } from "../../core/wire/messages.ts";
-import { type Node, NodeState } from "../../core/wire/messages.ts";
+import type { HeartbeatRequest } from "../../core/wire/generated/messages.ts";
+import { type Node, NodeState } from "../../core/wire/generated/messages.ts";
 
 export interface NodeLiveness {
   readonly heardMs: number;

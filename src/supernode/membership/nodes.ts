@@ -10,7 +10,7 @@ import type { ReportedTime } from "../../core/cluster/time/reported-time.ts";
 import { QUORUM_TIMEOUT_MS, RECONNECT_BASE_MS } from "../../core/limits.ts";
 import type { Credentials, Runtime, Session, SessionDialer } from "../../core/ports.ts";
 import { mapCodec } from "../../core/wire/codec.ts";
-import { type AnswerBody, type ClusterMap, type Node, NodeState, type RequestBody } from "../../core/wire/messages.ts";
+import { type AnswerBody, type ClusterMap, type Node, NodeState, type RequestBody } from "../../core/wire/generated/messages.ts";
 
 export interface Nodes {
   map(): ClusterMap;

@@ -4,7 +4,7 @@ import { QdfsError } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { RESTORE_STEPS } from "../../core/cluster/map/lineage.ts";
 import { hasSeveral, superNodeName } from "../../core/cluster/map/supernodes.ts";
-import type { ClusterMap, SuperNodeMember } from "../../core/wire/messages.ts";
+import type { ClusterMap, SuperNodeMember } from "../../core/wire/generated/messages.ts";
 
 const HOW = "`qdfs supernode --recover-from HOST:PORT[,…] --data DIR`, with an empty DIR and the addresses of DataNodes";
 

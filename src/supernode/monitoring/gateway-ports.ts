@@ -9,7 +9,7 @@ import { bestEndpoint } from "../../core/cluster/map/s3-endpoint.ts";
 import { runningGateways } from "../../core/doctor/https.ts";
 import { PROVIDERS_MAX } from "../../core/limits.ts";
 import type { Clock } from "../../core/ports.ts";
-import type { GatewayPort, ProviderReport, S3Endpoint } from "../../core/wire/messages.ts";
+import type { GatewayPort, ProviderReport, S3Endpoint } from "../../core/wire/generated/messages.ts";
 
 /** A port that was not reported for this long is assumed to belong to a gateway that has stopped. */
 const REMEMBERED_MS = 65 * 60_000;

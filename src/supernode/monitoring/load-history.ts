@@ -9,7 +9,7 @@
 import type { NodeNumber } from "../../core/base/ids.ts";
 import { addCounts, BUCKETS, quantileOf, totalOf } from "../../core/base/metrics/histogram.ts";
 import type { Clock } from "../../core/ports.ts";
-import type { HeartbeatRequest, HistoryReply, HistoryRequest, Series } from "../../core/wire/messages.ts";
+import type { HeartbeatRequest, HistoryReply, HistoryRequest, Series } from "../../core/wire/generated/messages.ts";
 
 const FINE = { stepMs: 5_000, stepsMax: 180 };
 const COARSE = { stepMs: 60_000, stepsMax: 1_440 };

@@ -3,8 +3,14 @@ import type { NodeNumber } from "../../core/base/ids.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { partitionStates } from "../../core/register/redundancy.ts";
 import type { EventStore } from "../../core/supernode-ports.ts";
-import type { EventsReply, EventsRequest, HeartbeatRequest, HistoryReply, HistoryRequest } from "../../core/wire/messages.ts";
-import { type ClusterMap, NodeState } from "../../core/wire/messages.ts";
+import type {
+  EventsReply,
+  EventsRequest,
+  HeartbeatRequest,
+  HistoryReply,
+  HistoryRequest,
+} from "../../core/wire/generated/messages.ts";
+import { type ClusterMap, NodeState } from "../../core/wire/generated/messages.ts";
 import type { EventLog } from "./event-log.ts";
 import { LoadHistory } from "./load-history.ts";
 import { NodeReports } from "./node-reports.ts";

@@ -4,7 +4,7 @@ import { DAY_MS, formatCount, formatDuration } from "../../core/base/units.ts";
 import { hasLittleSpace } from "../../core/cluster/capacity/space-warning.ts";
 import { ALARM_KINDS, type AlarmKind } from "../../core/cluster/health/alarm.ts";
 import type { Clock } from "../../core/ports.ts";
-import type { HeartbeatRequest, Policy } from "../../core/wire/messages.ts";
+import type { HeartbeatRequest, Policy } from "../../core/wire/generated/messages.ts";
 import type { EventLog } from "./event-log.ts";
 
 /** Copies are often repaired one by one. One event covers all repairs in this period. */

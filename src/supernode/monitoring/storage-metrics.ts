@@ -3,7 +3,7 @@
 import { nodeName } from "../../core/base/ids.ts";
 import { metric } from "../../core/base/metrics/exposition.ts";
 import { thinStripes } from "../../core/cluster/capacity/storage.ts";
-import type { NodeStatus, StatusReply } from "../../core/wire/messages.ts";
+import type { NodeStatus, StatusReply } from "../../core/wire/generated/messages.ts";
 
 export function storageGauges({ storage, nodes }: StatusReply): string {
   const { k = 0, m = 0, copyBytes = 0, shardBytes = 0, waitingBytes = 0, restoringBytes = 0 } = storage ?? {};

@@ -4,8 +4,8 @@ import { formatMany } from "../../core/base/units.ts";
 import { EMPTY_PLACE, waitingPlaces } from "../../core/cluster/capacity/storage.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import { isGone } from "../../core/cluster/map/standing.ts";
-import type { ClusterMap, HeartbeatRequest, Node, StorageReport, StorageStatus } from "../../core/wire/messages.ts";
-import { NodeState } from "../../core/wire/messages.ts";
+import type { ClusterMap, HeartbeatRequest, Node, StorageReport, StorageStatus } from "../../core/wire/generated/messages.ts";
+import { NodeState } from "../../core/wire/generated/messages.ts";
 
 /** The most reasons that a status names. */
 const REASONS_MAX = 10;

@@ -1,6 +1,6 @@
 /** Tracks in memory how long partitions have been in a joint configuration, to tell a slow change from a stuck one. */
 
-import type { ClusterMap, Joint, Rebalance } from "../../core/wire/messages.ts";
+import type { ClusterMap, Joint, Rebalance } from "../../core/wire/generated/messages.ts";
 
 /** The maximum number of changing partitions that a status lists. */
 const JOINT_SHOWN_MAX = 20;

@@ -33,7 +33,7 @@ import {
   Standing,
   type VacateReply,
   type VacateRequest,
-} from "../../core/wire/messages.ts";
+} from "../../core/wire/generated/messages.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import type { Workers } from "../../core/workers/workers.ts";
 import { type MapInForce, storedOrLogged } from "../membership/map-in-force.ts";

@@ -23,8 +23,8 @@ import { ADAPTIVE, checkedQuorum, formatQuorum, type QuorumSpec } from "../../co
 import { REBALANCE_LOOK_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { CatalogueTotals, QuorumChangeEnd, QuorumChanger } from "../../core/supernode-ports.ts";
-import type { Rebalance, SetQuorumReply, SetQuorumRequest } from "../../core/wire/messages.ts";
-import { type ClusterMap, NodeState, type Policy } from "../../core/wire/messages.ts";
+import type { Rebalance, SetQuorumReply, SetQuorumRequest } from "../../core/wire/generated/messages.ts";
+import { type ClusterMap, NodeState, type Policy } from "../../core/wire/generated/messages.ts";
 import type { MapInForce } from "../membership/map-in-force.ts";
 import { typicalMs } from "./rebalance-rates.ts";
 

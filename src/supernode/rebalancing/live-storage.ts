@@ -25,8 +25,8 @@ import type {
   SetStorageReply,
   SetStorageRequest,
   StorageStatus,
-} from "../../core/wire/messages.ts";
-import { NodeState } from "../../core/wire/messages.ts";
+} from "../../core/wire/generated/messages.ts";
+import { NodeState } from "../../core/wire/generated/messages.ts";
 import { NO_HOLDER } from "../../core/wire/stripe.ts";
 import type { MapInForce } from "../membership/map-in-force.ts";
 import type { EventLog } from "../monitoring/event-log.ts";

@@ -5,7 +5,7 @@ import { andList } from "../../core/base/text.ts";
 import { fillingOf, fitWeights, type PerNode, weightOfSize, withWeights } from "../../core/cluster/capacity/weights.ts";
 import { withFeature } from "../../core/cluster/levels/store-level.ts";
 import { deadOf, placeable } from "../../core/cluster/map/standing.ts";
-import type { ClusterMap, SetWeightsReply, SetWeightsRequest } from "../../core/wire/messages.ts";
+import type { ClusterMap, SetWeightsReply, SetWeightsRequest } from "../../core/wire/generated/messages.ts";
 import { type LiveQuorumParts, planOf } from "./live-quorum.ts";
 
 export interface LiveWeightsParts extends Pick<LiveQuorumParts, "maps" | "totals" | "partitionBytes"> {

@@ -26,7 +26,7 @@ import { isInForce } from "../../core/cluster/quorum/quorum-in-force.ts";
 import { ADAPTIVE } from "../../core/cluster/quorum/quorum-spec.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { QuorumChangeEnd, QuorumChanger } from "../../core/supernode-ports.ts";
-import type { AdaptiveStatus, ClusterMap, HeartbeatRequest } from "../../core/wire/messages.ts";
+import type { AdaptiveStatus, ClusterMap, HeartbeatRequest } from "../../core/wire/generated/messages.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import type { Workers } from "../../core/workers/workers.ts";
 

@@ -18,7 +18,7 @@ import { averagePartitionBytes } from "../../core/cluster/capacity/room.ts";
 import { moveSparesTrash } from "../../core/cluster/capacity/trash-first.ts";
 import { joiningIn } from "../../core/cluster/map/rebalance-plan.ts";
 import { deadOf } from "../../core/cluster/map/standing.ts";
-import type { ClusterMap, HeartbeatRequest } from "../../core/wire/messages.ts";
+import type { ClusterMap, HeartbeatRequest } from "../../core/wire/generated/messages.ts";
 
 export type LastHeartbeat = (node: NodeNumber) => HeartbeatRequest | undefined;
 

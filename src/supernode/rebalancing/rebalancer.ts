@@ -40,7 +40,7 @@ import { PARTITIONS_CHANGING_MAX, QUORUM_TIMEOUT_MS, REBALANCE_LOOK_MS } from ".
 import type { Runtime } from "../../core/ports.ts";
 import { barrierNeed, reachesIn, readNeed, writeNeed } from "../../core/register/quorum.ts";
 import type { CatalogueTotals } from "../../core/supernode-ports.ts";
-import type { Carried, ClusterMap, Configuration, NodeAlarm, Rebalance, ReplicaSet } from "../../core/wire/messages.ts";
+import type { Carried, ClusterMap, Configuration, NodeAlarm, Rebalance, ReplicaSet } from "../../core/wire/generated/messages.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import type { Workers } from "../../core/workers/workers.ts";
 import type { MapInForce } from "../membership/map-in-force.ts";

@@ -3,7 +3,7 @@ import type { NodeNumber } from "../../core/base/ids.ts";
 import { configurationOf, isReplica } from "../../core/cluster/map/map.ts";
 import { type Move, movesOf } from "../../core/cluster/map/rebalance-plan.ts";
 import { isGone } from "../../core/cluster/map/standing.ts";
-import type { ClusterMap } from "../../core/wire/messages.ts";
+import type { ClusterMap } from "../../core/wire/generated/messages.ts";
 import type { LastHeartbeat, MoveBudget } from "./rebalance-budget.ts";
 
 /** The DataNodes to pass over in all moves, and the longer list for the moves that spare the trash. */

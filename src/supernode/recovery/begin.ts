@@ -23,7 +23,7 @@ import type { QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
 import type { Retention } from "../../core/cluster/retention/retention.ts";
 import type { ControlDialer, Runtime } from "../../core/ports.ts";
 import type { MapStore } from "../../core/supernode-ports.ts";
-import type { ClusterMap } from "../../core/wire/messages.ts";
+import type { ClusterMap } from "../../core/wire/generated/messages.ts";
 import { firstMap } from "../membership/first-map.ts";
 import { type EarlyCalls, requireEnded, takeOver } from "../membership/incarnations.ts";
 import { moved, removed, superseded } from "../membership/replaced.ts";

@@ -10,7 +10,7 @@ import { distinctSets } from "../../core/cluster/map/replica-sets.ts";
 import { deadOf } from "../../core/cluster/map/standing.ts";
 import { votersOf } from "../../core/cluster/map/supernodes.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
-import type { Account } from "../../core/wire/messages.ts";
+import type { Account } from "../../core/wire/generated/messages.ts";
 import type { Nodes } from "../membership/nodes.ts";
 
 /**

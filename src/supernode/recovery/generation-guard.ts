@@ -28,7 +28,7 @@ import { hasSeveral, isRemovedMember, memberWith } from "../../core/cluster/map/
 import { continues, isVotedOn } from "../../core/cluster/map/votes.ts";
 import { PROBE_MS } from "../../core/limits.ts";
 import type { ControlDialer, Runtime } from "../../core/ports.ts";
-import type { ClusterMap } from "../../core/wire/messages.ts";
+import type { ClusterMap } from "../../core/wire/generated/messages.ts";
 import { replacedBy, validateOwnIncarnation } from "../membership/incarnations.ts";
 import { copied, forked, outdated, removed, superseded, unknownLeader } from "../membership/replaced.ts";
 

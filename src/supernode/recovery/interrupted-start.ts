@@ -12,7 +12,7 @@ import { isSoleVoter } from "../../core/cluster/map/supernodes.ts";
 import { gapIn } from "../../core/cluster/map/votes.ts";
 import { PROBE_MS } from "../../core/limits.ts";
 import type { ControlConnection, ControlDialer, Runtime } from "../../core/ports.ts";
-import type { ClusterMap } from "../../core/wire/messages.ts";
+import type { ClusterMap } from "../../core/wire/generated/messages.ts";
 import { askToFollow } from "../membership/followers.ts";
 import { type EarlyCalls, withNewIncarnation } from "../membership/incarnations.ts";
 import { stillServed } from "../membership/replaced.ts";

@@ -24,7 +24,7 @@ import { isNewerMap } from "../../core/cluster/map/map.ts";
 import { distinctSets } from "../../core/cluster/map/replica-sets.ts";
 import { GENERATION_LEAP_MAX, RECOVERY_RETRY_MS } from "../../core/limits.ts";
 import type { ControlConnection, ControlDialer, Runtime } from "../../core/ports.ts";
-import type { ClusterMap, FollowReply, ReplicaSet } from "../../core/wire/messages.ts";
+import type { ClusterMap, FollowReply, ReplicaSet } from "../../core/wire/generated/messages.ts";
 import { askToFollow, Followers } from "../membership/followers.ts";
 import { requireEnded } from "../membership/incarnations.ts";
 

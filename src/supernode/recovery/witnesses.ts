@@ -9,7 +9,7 @@ import { standingOf } from "../../core/cluster/map/standing.ts";
 import { hasSeveral, isRemovedMember, memberWith } from "../../core/cluster/map/supernodes.ts";
 import { CLUSTER_START_MS } from "../../core/limits.ts";
 import type { ControlDialer, Runtime } from "../../core/ports.ts";
-import { type ClusterMap, Standing } from "../../core/wire/messages.ts";
+import { type ClusterMap, Standing } from "../../core/wire/generated/messages.ts";
 import { removed, superseded } from "../membership/replaced.ts";
 import { mapsAt } from "./generation-guard.ts";
 

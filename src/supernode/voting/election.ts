@@ -12,7 +12,7 @@ import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import { isMajority, isVoter, withLeader } from "../../core/cluster/map/supernodes.ts";
 import { baseOf, compareTerms, termOf } from "../../core/cluster/map/votes.ts";
 import type { Cancel, Runtime } from "../../core/ports.ts";
-import type { ClusterMap, Term } from "../../core/wire/messages.ts";
+import type { ClusterMap, Term } from "../../core/wire/generated/messages.ts";
 import { INCARNATION_DIGITS, withNewIncarnation } from "../membership/incarnations.ts";
 import type { KnownMap } from "../membership/known-map.ts";
 import { LEAD_MS, type Peers } from "./peers.ts";

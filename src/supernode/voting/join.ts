@@ -9,7 +9,7 @@ import { FORMAT_LEVEL } from "../../core/cluster/levels/format-level.ts";
 import { STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
 import { KEEP_VERSIONS_MAX, type Retention } from "../../core/cluster/retention/retention.ts";
 import type { ControlDialer, Runtime } from "../../core/ports.ts";
-import type { JoinSuperNodeReply, RetentionFlags, SuperNodeMember } from "../../core/wire/messages.ts";
+import type { JoinSuperNodeReply, RetentionFlags, SuperNodeMember } from "../../core/wire/generated/messages.ts";
 import { LEAD_MS } from "./peers.ts";
 
 /** Error codes which mean that no SuperNode has accepted or refused the request yet, so the request is retried. */

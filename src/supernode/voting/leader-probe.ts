@@ -4,7 +4,7 @@
  */
 import { memberWith, superNodeName } from "../../core/cluster/map/supernodes.ts";
 import type { Runtime } from "../../core/ports.ts";
-import type { Sender } from "../../core/wire/messages.ts";
+import type { Sender } from "../../core/wire/generated/messages.ts";
 import type { KnownMap } from "../membership/known-map.ts";
 import type { Peers } from "./peers.ts";
 

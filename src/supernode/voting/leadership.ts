@@ -13,7 +13,7 @@ import { hasSeveral, isMajority, isSoleVoter, superNodeName } from "../../core/c
 import { compareTerms } from "../../core/cluster/map/votes.ts";
 import { PROBE_MS } from "../../core/limits.ts";
 import type { Cancel, Runtime } from "../../core/ports.ts";
-import type { ClusterMap, LeadRequest, SuperNodeMember, Term, VoteReply } from "../../core/wire/messages.ts";
+import type { ClusterMap, LeadRequest, SuperNodeMember, Term, VoteReply } from "../../core/wire/generated/messages.ts";
 import type { KnownMap } from "../membership/known-map.ts";
 import type { Majority } from "../membership/map-in-force.ts";
 import { LEAD_MS, type Peers } from "./peers.ts";

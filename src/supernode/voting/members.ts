@@ -34,7 +34,7 @@ import {
   type RemoveSuperNodeRequest,
   SecurityMode,
   type SuperNodeMember,
-} from "../../core/wire/messages.ts";
+} from "../../core/wire/generated/messages.ts";
 import { type MapInForce, storedOrLogged } from "../membership/map-in-force.ts";
 import type { EventLog } from "../monitoring/event-log.ts";
 import { retentionIn } from "./join.ts";

@@ -5,7 +5,7 @@
  */
 import { withMembers } from "../../core/cluster/map/supernodes.ts";
 import type { ControlDialer } from "../../core/ports.ts";
-import type { ClusterMap } from "../../core/wire/messages.ts";
+import type { ClusterMap } from "../../core/wire/generated/messages.ts";
 
 export class NewAddresses {
   readonly #pending: Map<string, string>;

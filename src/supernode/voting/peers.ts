@@ -4,7 +4,7 @@ import { checkedMap } from "../../core/cluster/levels/check-map.ts";
 import { isNewerMap } from "../../core/cluster/map/map.ts";
 import { FIRST_SUPERNODE, memberWith, superNodeName } from "../../core/cluster/map/supernodes.ts";
 import type { ControlConnection, ControlDialer, Runtime } from "../../core/ports.ts";
-import type { ClusterMap, Sender, SuperNodeMember, VoteReply } from "../../core/wire/messages.ts";
+import type { ClusterMap, Sender, SuperNodeMember, VoteReply } from "../../core/wire/generated/messages.ts";
 import type { KnownMap } from "../membership/known-map.ts";
 
 /** The interval between the leader's heartbeats. */

@@ -7,7 +7,7 @@ import type { AuditLog } from "../../core/access/audit-log.ts";
 import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { Log } from "../../core/ports.ts";
 import type { BackupSource, EventStore } from "../../core/supernode-ports.ts";
-import type { LeadRequest, VoteReply } from "../../core/wire/messages.ts";
+import type { LeadRequest, VoteReply } from "../../core/wire/generated/messages.ts";
 import type { LastSeenAccounts } from "../membership/last-seen.ts";
 
 /** A new leader resends this many events, because an earlier leader may have used their serial numbers for other events. */

@@ -5,7 +5,7 @@ import { formatDuration } from "../../core/base/units.ts";
 import { VERSION } from "../../core/base/version.ts";
 import { STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
 import { isMajority, isVoter, leaderOf, mayFail, superNodeName, superNodesOf } from "../../core/cluster/map/supernodes.ts";
-import type { ClusterMap, StatusReply, SuperNodeStatus, WorkerReport } from "../../core/wire/messages.ts";
+import type { ClusterMap, StatusReply, SuperNodeStatus, WorkerReport } from "../../core/wire/generated/messages.ts";
 import type { Peers } from "./peers.ts";
 
 /**

@@ -4,7 +4,7 @@
 import { codeOf } from "../../core/base/errors.ts";
 import { promisedBy, withAccepted, withPromise } from "../../core/cluster/map/votes.ts";
 import type { MapStore } from "../../core/supernode-ports.ts";
-import type { ClusterMap, StoredVote, Term } from "../../core/wire/messages.ts";
+import type { ClusterMap, StoredVote, Term } from "../../core/wire/generated/messages.ts";
 import type { KnownMap } from "../membership/known-map.ts";
 
 export class Voter {

@@ -28,7 +28,7 @@ import type {
   Term,
   VoteReply,
   VoteRequest,
-} from "../../core/wire/messages.ts";
+} from "../../core/wire/generated/messages.ts";
 import type { KnownMap } from "../membership/known-map.ts";
 import { removed } from "../membership/replaced.ts";
 import { Election } from "./election.ts";

@@ -8,7 +8,7 @@ import { codeOf, isOperatingFailure, messageOf } from "../../core/base/errors.ts
 import type { Path } from "../../core/base/ids.ts";
 import { isLeaderless } from "../../core/cluster/map/supernodes.ts";
 import type { Runtime } from "../../core/ports.ts";
-import { NodeState } from "../../core/wire/messages.ts";
+import { NodeState } from "../../core/wire/generated/messages.ts";
 import { valueIdOf } from "./contents.ts";
 import type { FileFate } from "./judge.ts";
 import type { ChaosClient } from "./workload.ts";

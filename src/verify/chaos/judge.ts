@@ -8,7 +8,7 @@ import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { isOperatingFailure } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import type { Runtime } from "../../core/ports.ts";
-import type { Version } from "../../core/wire/messages.ts";
+import type { Version } from "../../core/wire/generated/messages.ts";
 import { operationLine } from "../check/format.ts";
 import type { RecordedListing, RecordedOperation } from "../check/history.ts";
 import { type Judgement, judge } from "../check/judge.ts";

@@ -10,7 +10,7 @@ import { type NodeNumber, nodeName, nodeNamed } from "../../core/base/ids.ts";
 import { type Code, formatCode } from "../../core/cluster/capacity/storage.ts";
 import { isReplica } from "../../core/cluster/map/map.ts";
 import type { QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
-import { type ClusterMap, LeaveStep, NodeState, type StatusReply } from "../../core/wire/messages.ts";
+import { type ClusterMap, LeaveStep, NodeState, type StatusReply } from "../../core/wire/generated/messages.ts";
 import type { ReportPorts } from "./ports.ts";
 import type { Probes } from "./probes.ts";
 

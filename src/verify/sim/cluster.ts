@@ -23,7 +23,7 @@ import { isNewerMap } from "../../core/cluster/map/map.ts";
 import { hasSeveral } from "../../core/cluster/map/supernodes.ts";
 import type { NodeWrites } from "../../core/datanode-ports.ts";
 import type { ChunkCache, Grant, SessionHandler } from "../../core/ports.ts";
-import type { AnswerBody, ClusterMap, Configuration, Request } from "../../core/wire/messages.ts";
+import type { AnswerBody, ClusterMap, Configuration, Request } from "../../core/wire/generated/messages.ts";
 import type { DataNode } from "../../datanode/datanode.ts";
 import { type SuperNodeCalls, SuperNodeFront } from "../../supernode/front.ts";
 import type { SuperNode } from "../../supernode/supernode.ts";

@@ -5,7 +5,7 @@ import { nodeName } from "../../core/base/ids.ts";
 import { FORMAT_LEVEL } from "../../core/cluster/levels/format-level.ts";
 import { STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
 import { placeable, standingOf } from "../../core/cluster/map/standing.ts";
-import { LeaveStep, Standing } from "../../core/wire/messages.ts";
+import { LeaveStep, Standing } from "../../core/wire/generated/messages.ts";
 import type { DataHost, SimCluster } from "./cluster.ts";
 import type { Disk } from "./disk.ts";
 import type { Trace } from "./trace.ts";

@@ -2,7 +2,7 @@
 
 import { assert } from "../../core/base/errors.ts";
 import { chunkPartitionOf, configurationOf, partitionOf } from "../../core/cluster/map/map.ts";
-import type { Configuration } from "../../core/wire/messages.ts";
+import type { Configuration } from "../../core/wire/generated/messages.ts";
 import { isShardName } from "../../core/wire/stripe.ts";
 import type { DataHost, SimCluster } from "./cluster.ts";
 import type { CopiedDisks } from "./copied-disks.ts";

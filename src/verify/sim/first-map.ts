@@ -6,7 +6,7 @@ import { levelFor } from "../../core/cluster/levels/features.ts";
 import { FORMAT_LEVEL } from "../../core/cluster/levels/format-level.ts";
 import { STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
 import { firstAssignment } from "../../core/cluster/map/placement.ts";
-import { type ClusterMap, type Node, NodeState } from "../../core/wire/messages.ts";
+import { type ClusterMap, type Node, NodeState } from "../../core/wire/generated/messages.ts";
 import { SECURE } from "./signed-maps.ts";
 
 export interface ClusterShape {

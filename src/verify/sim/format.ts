@@ -3,7 +3,7 @@
 import type { NodeWrites } from "../../core/datanode-ports.ts";
 import { formatBallot } from "../../core/register/ballot.ts";
 import { readableHead } from "../../core/wire/codec.ts";
-import { type AnswerBody, type Request, Want } from "../../core/wire/messages.ts";
+import { type AnswerBody, type Request, Want } from "../../core/wire/generated/messages.ts";
 
 function versionOf(head: Uint8Array): string {
   return head.length === 0 ? "" : ` version ${readableHead(head)?.current.version ?? "damaged"}`;

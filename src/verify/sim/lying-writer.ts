@@ -11,7 +11,7 @@ import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../cor
 import { encodeStripe } from "../../core/erasure/encode-stripe.ts";
 import { CONTROL_CALL_MS } from "../../core/limits.ts";
 import type { BulkClient, Random, SessionDialer } from "../../core/ports.ts";
-import type { ClusterMap, Stripe } from "../../core/wire/messages.ts";
+import type { ClusterMap, Stripe } from "../../core/wire/generated/messages.ts";
 import { checksumOfShard, digestOfTicket, NO_HOLDER, shardBytesOf, shardName, TICKET_DIGITS } from "../../core/wire/stripe.ts";
 
 export const LIES = [

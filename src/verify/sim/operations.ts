@@ -3,7 +3,7 @@
 import type { Client } from "../../client/client.ts";
 import type { ReadResult } from "../../client/types.ts";
 import { type ErrorCode, messageOf, QdfsError } from "../../core/base/errors.ts";
-import type { ListEntry } from "../../core/wire/messages.ts";
+import type { ListEntry } from "../../core/wire/generated/messages.ts";
 import { failedChange } from "../check/failure.ts";
 import type { Precondition } from "../check/history.ts";
 import { contentOf, valueIdOf, writerOf } from "./contents.ts";

@@ -6,7 +6,7 @@ import { REST_AFTER_MS, REST_PERIOD_MS } from "../../core/base/concurrency/rest.
 import { ignoreFailure } from "../../core/base/errors.ts";
 import { FLAP_HOLD_MS_MAX } from "../../core/limits.ts";
 import type { Random } from "../../core/ports.ts";
-import { NodeState } from "../../core/wire/messages.ts";
+import { NodeState } from "../../core/wire/generated/messages.ts";
 import type { Host, SimCluster } from "./cluster.ts";
 import { pick } from "./plan.ts";
 import type { Trace } from "./trace.ts";

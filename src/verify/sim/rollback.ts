@@ -17,7 +17,7 @@ import { shellCommand } from "../../core/base/shell.ts";
 import { lineageErrorIn } from "../../core/cluster/map/lineage.ts";
 import { diagnose } from "../../core/doctor/diagnose.ts";
 import { WINDOW_OPERATIONS } from "../../core/register/decide.ts";
-import { LeaveStep } from "../../core/wire/messages.ts";
+import { LeaveStep } from "../../core/wire/generated/messages.ts";
 import { type DataHost, SimCluster, type SuperHost } from "./cluster.ts";
 import { type Plan, stream } from "./plan.ts";
 import type { Trace } from "./trace.ts";

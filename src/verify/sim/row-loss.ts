@@ -16,7 +16,7 @@ import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../.
 import { compareBallots } from "../../core/register/ballot.ts";
 import { isInline } from "../../core/register/head.ts";
 import { readableHead } from "../../core/wire/codec.ts";
-import type { Head } from "../../core/wire/messages.ts";
+import type { Head } from "../../core/wire/generated/messages.ts";
 import type { Disk } from "./disk.ts";
 import type { DiskView } from "./invariants/disk-view.ts";
 

@@ -10,7 +10,7 @@ import type { CountKey } from "../../core/access/signed-count.ts";
 import { NO_BYTES } from "../../core/base/bytes.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import type { Random } from "../../core/ports.ts";
-import { type Account, type ClusterMap, SecurityMode } from "../../core/wire/messages.ts";
+import { type Account, type ClusterMap, SecurityMode } from "../../core/wire/generated/messages.ts";
 import type { ClusterKeyHolder } from "../../supernode/membership/accounts.ts";
 
 /** The key is never used for authentication, so all servers share it. */

@@ -11,7 +11,7 @@ import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { HeardCounter } from "../../core/register/heard-counter.ts";
 import type { CatalogueStore, MapStore } from "../../core/supernode-ports.ts";
-import type { ClusterMap } from "../../core/wire/messages.ts";
+import type { ClusterMap } from "../../core/wire/generated/messages.ts";
 import type { SuperNodeParts } from "../../supernode/assemble.ts";
 import type { SuperNodeFront } from "../../supernode/front.ts";
 import { firstMap } from "../../supernode/membership/first-map.ts";

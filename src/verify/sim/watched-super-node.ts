@@ -3,7 +3,7 @@
 import type { NodeNumber } from "../../core/base/ids.ts";
 import type { Caller, Clock, Handlers } from "../../core/ports.ts";
 import { forEachCall, type RequestOf } from "../../core/wire/calls.ts";
-import type { ClusterMap } from "../../core/wire/messages.ts";
+import type { ClusterMap } from "../../core/wire/generated/messages.ts";
 import { SERVED_CALLS, type ServedCall, type SuperNodeCalls } from "../../supernode/front.ts";
 
 /** Observes from outside the SuperNode whether DataNodes are present. */

@@ -6,7 +6,7 @@ import { QdfsError } from "../../../src/core/base/errors.ts";
 import { CONNECT_MS, CONTROL_CALL_MS, PARTITIONS } from "../../../src/core/limits.ts";
 import type { Caller, ControlDialer, Handlers, Runtime } from "../../../src/core/ports.ts";
 import { forEachCall, SUPERNODE_CALLS, type SuperNodeCall } from "../../../src/core/wire/calls.ts";
-import type { ClusterMap, FollowReply, FollowRequest, ListRequest } from "../../../src/core/wire/messages.ts";
+import type { ClusterMap, FollowReply, FollowRequest, ListRequest } from "../../../src/core/wire/generated/messages.ts";
 import { atOnceMs } from "../../support/patience.ts";
 
 export interface ControlWorld {

@@ -11,7 +11,7 @@ import {
 } from "../../../src/core/datanode-ports.ts";
 import { ABSENT, compareBallots, sameBallot } from "../../../src/core/register/ballot.ts";
 import { allChangesAfter, isFullPage, PAGE_BYTES } from "../../../src/core/store-page.ts";
-import type { Ballot, Chosen } from "../../../src/core/wire/messages.ts";
+import type { Ballot, Chosen } from "../../../src/core/wire/generated/messages.ts";
 import { LONG } from "../../support/long.ts";
 import { acceptOf, ballotOf, bytes, NODE_MAP, type OpenNodeStore, usingStore, writes } from "./node-writes.ts";
 

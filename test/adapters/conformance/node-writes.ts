@@ -1,7 +1,7 @@
 /** Writes of a DataNode for tests of its store, and how they open one. */
 import type { AcceptWrite, NodeStore, NodeWrites } from "../../../src/core/datanode-ports.ts";
 import { PARTITIONS } from "../../../src/core/limits.ts";
-import type { Ballot, ClusterMap } from "../../../src/core/wire/messages.ts";
+import type { Ballot, ClusterMap } from "../../../src/core/wire/generated/messages.ts";
 import { MAP } from "./sample-map.ts";
 
 export interface OpenNodeStore {

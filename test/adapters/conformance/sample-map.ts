@@ -1,5 +1,5 @@
 /** A map for tests of what stores keep. Every field has a value, so that none can be lost unnoticed. */
-import type { ClusterMap } from "../../../src/core/wire/messages.ts";
+import type { ClusterMap } from "../../../src/core/wire/generated/messages.ts";
 
 export const MAP: ClusterMap = {
   clusterId: "c1",

@@ -9,7 +9,7 @@ import { codeOf, QdfsError } from "../../../src/core/base/errors.ts";
 import { INLINE_BYTES_MAX, SESSION_BUFFER_BYTES_MAX } from "../../../src/core/limits.ts";
 import type { Caller, LamportCounter, Runtime, Session, SessionDialer, SessionHandler } from "../../../src/core/ports.ts";
 import { failureAnswer } from "../../../src/core/wire/failure.ts";
-import type { AnswerBody, Chosen, Hello, Request, RequestBody } from "../../../src/core/wire/messages.ts";
+import type { AnswerBody, Chosen, Hello, Request, RequestBody } from "../../../src/core/wire/generated/messages.ts";
 import { LONG } from "../../support/long.ts";
 import { atOnceMs, HANG_MS } from "../../support/patience.ts";
 

@@ -13,7 +13,7 @@ import type {
   MapStore,
   NamesQuery,
 } from "../../../src/core/supernode-ports.ts";
-import { Kind, ListKind } from "../../../src/core/wire/messages.ts";
+import { Kind, ListKind } from "../../../src/core/wire/generated/messages.ts";
 import { LONG } from "../../support/long.ts";
 import { MAP } from "./sample-map.ts";
 

@@ -12,7 +12,7 @@ import { CHECK_PAUSE_MS, ReplaceableCatalogue } from "../../../src/adapters/stor
 import { termOf } from "../../../src/core/cluster/map/votes.ts";
 import type { CatalogueStore } from "../../../src/core/supernode-ports.ts";
 import { mapCodec } from "../../../src/core/wire/codec.ts";
-import { ListKind } from "../../../src/core/wire/messages.ts";
+import { ListKind } from "../../../src/core/wire/generated/messages.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { NODE_MAP } from "../conformance/node-writes.ts";
 import { fileOf } from "../conformance/super-store.ts";

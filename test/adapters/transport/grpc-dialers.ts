@@ -6,7 +6,7 @@ import { dialGrpc } from "../../../src/adapters/transport/grpc/session.ts";
 import type { Link } from "../../../src/adapters/transport/links.ts";
 import { SessionPool } from "../../../src/adapters/transport/session/pool.ts";
 import type { ControlDialer, LamportCounter, Runtime, SessionDialer } from "../../../src/core/ports.ts";
-import type { Hello } from "../../../src/core/wire/messages.ts";
+import type { Hello } from "../../../src/core/wire/generated/messages.ts";
 
 /** `link`: names the server of a secure cluster. */
 export function grpcSessions(runtime: Runtime, counter: LamportCounter, hello: () => Hello, link?: Link): SessionDialer {

@@ -22,7 +22,7 @@ import { checksumOf } from "../../../src/core/base/checksum.ts";
 import { codeOf, QdfsError } from "../../../src/core/base/errors.ts";
 import { parseAddress } from "../../../src/core/base/units.ts";
 import type { BulkHandler, Credentials, Gate, Grant } from "../../../src/core/ports.ts";
-import { SecurityMode } from "../../../src/core/wire/messages.ts";
+import { SecurityMode } from "../../../src/core/wire/generated/messages.ts";
 import { testMap } from "../../client/fakes.ts";
 import { until } from "../../support/patience.ts";
 import { readOf, serviceOf, TestCounter } from "../conformance/session.ts";

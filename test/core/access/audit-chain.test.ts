@@ -11,7 +11,7 @@ import {
   lastSealIn,
   removedLine,
 } from "../../../src/core/access/audit-chain.ts";
-import type { Seal } from "../../../src/core/wire/messages.ts";
+import type { Seal } from "../../../src/core/wire/generated/messages.ts";
 import { codePoint } from "../../fuzz/texts.ts";
 import { LONG } from "../../support/long.ts";
 

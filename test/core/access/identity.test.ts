@@ -13,8 +13,8 @@ import { certificateIn, fingerprintOf, formatToken, tokenIn } from "../../../src
 import { NO_BYTES } from "../../../src/core/base/bytes.ts";
 import { parseAddresses } from "../../../src/core/base/units.ts";
 import { mapCodec } from "../../../src/core/wire/codec.ts";
-import type { ClusterMap } from "../../../src/core/wire/messages.ts";
-import { type Account, SecurityMode } from "../../../src/core/wire/messages.ts";
+import type { ClusterMap } from "../../../src/core/wire/generated/messages.ts";
+import { type Account, SecurityMode } from "../../../src/core/wire/generated/messages.ts";
 import { newSuperNodeKeys, signerOf } from "../../../src/supernode/secure-start.ts";
 import { testMap } from "../../client/fakes.ts";
 import { refusalOf } from "../../support/refusal.ts";

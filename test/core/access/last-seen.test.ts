@@ -8,7 +8,7 @@ import { keyFromSeed, keyIdOf, publicPartOf } from "../../../src/core/access/key
 import { RecentCallers } from "../../../src/core/access/last-seen.ts";
 import { Prover } from "../../../src/core/access/proof.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
-import { SecurityMode } from "../../../src/core/wire/messages.ts";
+import { SecurityMode } from "../../../src/core/wire/generated/messages.ts";
 import { LastSeenAccounts } from "../../../src/supernode/membership/last-seen.ts";
 import { newSuperNodeKeys } from "../../../src/supernode/secure-start.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";

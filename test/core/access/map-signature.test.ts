@@ -5,7 +5,7 @@ import protobuf from "protobufjs";
 import { isSigned, newTlsKey, publicPartOf, signatureOf } from "../../../src/core/access/keys.ts";
 import { checkSignature, signedMap, withoutAccounts } from "../../../src/core/access/map-signature.ts";
 import { codecOf, mapCodec } from "../../../src/core/wire/codec.ts";
-import type { Account, ClusterMap } from "../../../src/core/wire/messages.ts";
+import type { Account, ClusterMap } from "../../../src/core/wire/generated/messages.ts";
 import { testMap } from "../../client/fakes.ts";
 import { refusalOf } from "../../support/refusal.ts";
 

@@ -8,7 +8,7 @@ import { credentialsOf, onBehalfOf } from "../../../src/core/access/credentials.
 import { Gatekeeper } from "../../../src/core/access/gatekeeper.ts";
 import { keyFromSeed, newTlsKey, pemOf, publicPartOf } from "../../../src/core/access/keys.ts";
 import { S3Secrets } from "../../../src/core/access/s3-keys.ts";
-import { type Account, SecurityMode } from "../../../src/core/wire/messages.ts";
+import { type Account, SecurityMode } from "../../../src/core/wire/generated/messages.ts";
 import { parseRequest } from "../../../src/frontends/s3-protocol/request.ts";
 import { verifySignature } from "../../../src/frontends/s3-protocol/signature.ts";
 import { newSuperNodeKeys } from "../../../src/supernode/secure-start.ts";

@@ -7,8 +7,8 @@ import type { AccessRole } from "../../../src/core/base/ids.ts";
 import { multipartName } from "../../../src/core/base/register-name.ts";
 import type { Caller } from "../../../src/core/ports.ts";
 import { CALL_NAMES, type CallName, methodOf } from "../../../src/core/wire/calls.ts";
+import type { Mutate, RequestBody } from "../../../src/core/wire/generated/messages.ts";
 import { RPCS } from "../../../src/core/wire/generated/rpcs.ts";
-import type { Mutate, RequestBody } from "../../../src/core/wire/messages.ts";
 import { root } from "../../../src/tools/protos.ts";
 import { ANYONE } from "../../client/fakes.ts";
 

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { codeOf, messageOf } from "../../../src/core/base/errors.ts";
 import { checkedMap } from "../../../src/core/cluster/levels/check-map.ts";
-import type { ClusterMap, Configuration } from "../../../src/core/wire/messages.ts";
+import type { ClusterMap, Configuration } from "../../../src/core/wire/generated/messages.ts";
 import { MAP } from "../../adapters/conformance/control.ts";
 
 function complaint(map: ClusterMap): string {

@@ -9,7 +9,7 @@ import { ClusterTime, type Readings } from "../../../src/core/cluster/time/clust
 import { ReportedTime } from "../../../src/core/cluster/time/reported-time.ts";
 import { NO_STEPS, STEPS_MAX, setbackOver } from "../../../src/core/cluster/time/steps.ts";
 import type { StoredTime } from "../../../src/core/cluster/time/stored-time.ts";
-import { ClockState } from "../../../src/core/wire/messages.ts";
+import { ClockState } from "../../../src/core/wire/generated/messages.ts";
 import { dueByClock } from "../../../src/frontends/buckets/due-by-clock.ts";
 import { testMap } from "../../client/fakes.ts";
 

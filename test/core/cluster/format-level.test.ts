@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { FORMAT_LEVEL, levelOf, withLevel } from "../../../src/core/cluster/levels/format-level.ts";
-import { type ClusterMap, NodeState, Standing } from "../../../src/core/wire/messages.ts";
+import { type ClusterMap, NodeState, Standing } from "../../../src/core/wire/generated/messages.ts";
 import { mapOf, nodeOf } from "./maps.ts";
 
 /** A map in which this level is in force, and whose members can write these. */

@@ -7,7 +7,7 @@ import { riskOf, schemeOf, withStorage } from "../../../src/core/cluster/capacit
 import { openGeneration } from "../../../src/core/cluster/map/generation.ts";
 import { openSnapshot } from "../../../src/core/cluster/map/snapshot.ts";
 import { leavePlan, withStanding } from "../../../src/core/cluster/membership/leave.ts";
-import { type ClusterMap, LeaveStep, type Node, NodeState, Standing } from "../../../src/core/wire/messages.ts";
+import { type ClusterMap, LeaveStep, type Node, NodeState, Standing } from "../../../src/core/wire/generated/messages.ts";
 import { mapOf, nodeOf } from "./maps.ts";
 
 const onHost = (number: number, hostId: string): Node => ({ ...nodeOf(number), hostId, storeLevel: 1 });

@@ -6,7 +6,7 @@ import { parseQuorumSpec } from "../../../src/core/cluster/quorum/quorum-spec.ts
 import { FREE_BYTES_MIN } from "../../../src/core/limits.ts";
 import { formatLayout } from "../../../src/core/views/layout.ts";
 import { layoutOf } from "../../../src/core/views/layout-figures.ts";
-import { NodeState } from "../../../src/core/wire/messages.ts";
+import { NodeState } from "../../../src/core/wire/generated/messages.ts";
 import { mapOf, nodeOf, POLICY } from "./maps.ts";
 
 /** One machine. `devices` has a letter for each DataNode, which names its file system. `tib` has the sizes other than 1. */

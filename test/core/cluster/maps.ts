@@ -1,6 +1,6 @@
 /** Maps of clusters in which every partition is where placement puts it. */
 import { firstAssignment } from "../../../src/core/cluster/map/placement.ts";
-import { type ClusterMap, type Node, NodeState } from "../../../src/core/wire/messages.ts";
+import { type ClusterMap, type Node, NodeState } from "../../../src/core/wire/generated/messages.ts";
 
 export const POLICY = {
   n: 3,

@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { mustCopy } from "../../../src/core/cluster/map/must-copy.ts";
 import { begun, finished, movesOf, redirectsOf, takenBack } from "../../../src/core/cluster/map/rebalance-plan.ts";
 import { isInForce, quorumShares, withQuorumSince } from "../../../src/core/cluster/quorum/quorum-in-force.ts";
-import type { ClusterMap, ReplicaSet } from "../../../src/core/wire/messages.ts";
+import type { ClusterMap, ReplicaSet } from "../../../src/core/wire/generated/messages.ts";
 import { testMap } from "../../client/fakes.ts";
 
 const subsets = (nodes: readonly number[], size: number): number[][] => {

@@ -4,7 +4,7 @@ import { checkedMap } from "../../../src/core/cluster/levels/check-map.ts";
 import { isReplica, joinedWith } from "../../../src/core/cluster/map/map.ts";
 import { begun, finished, joiningIn, movesOf, redirectsOf } from "../../../src/core/cluster/map/rebalance-plan.ts";
 import { withStanding } from "../../../src/core/cluster/membership/leave.ts";
-import { type ClusterMap, type Configuration, NodeState, Standing } from "../../../src/core/wire/messages.ts";
+import { type ClusterMap, type Configuration, NodeState, Standing } from "../../../src/core/wire/generated/messages.ts";
 import { mapOf, nodeOf } from "./maps.ts";
 
 const PARTITIONS = 1024;

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { formatSecretsLeft, keepsAccountsOf } from "../../../src/cli/machines/departure.ts";
 import { accountsOf } from "../../../src/core/cluster/membership/machines.ts";
 import { planRetirement } from "../../../src/core/cluster/membership/retirement.ts";
-import { Standing } from "../../../src/core/wire/messages.ts";
+import { Standing } from "../../../src/core/wire/generated/messages.ts";
 import { hasTakenOver, refuseIfLeft } from "../../../src/host/supervisor/machines/leaving-plan.ts";
 import { parseMachineList } from "../../../src/host/supervisor/machines/machine-list.ts";
 import { formerNameOf, mergeRenames } from "../../../src/host/supervisor/machines/renames.ts";

@@ -6,7 +6,7 @@ import { begun, finished, joiningIn, movesOf, redirectsOf, takenBack } from "../
 import { losesWrites, survivorsOf } from "../../../src/core/cluster/map/standing.ts";
 import { leavePlan, withStanding } from "../../../src/core/cluster/membership/leave.ts";
 import { barrierNeed } from "../../../src/core/register/quorum.ts";
-import { type ClusterMap, LeaveStep, NodeState, type ReplicaSet, Standing } from "../../../src/core/wire/messages.ts";
+import { type ClusterMap, LeaveStep, NodeState, type ReplicaSet, Standing } from "../../../src/core/wire/generated/messages.ts";
 import { mapOf, POLICY } from "./maps.ts";
 
 const PARTITIONS = 256;

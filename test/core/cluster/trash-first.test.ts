@@ -1,7 +1,7 @@
 /** Which moves and rebuilds stop before automatic purging. */
 import { expect, test } from "bun:test";
 import { moveSparesTrash, shardsSpareTrash } from "../../../src/core/cluster/capacity/trash-first.ts";
-import { NodeState, Standing } from "../../../src/core/wire/messages.ts";
+import { NodeState, Standing } from "../../../src/core/wire/generated/messages.ts";
 import { NO_HOLDER } from "../../../src/core/wire/stripe.ts";
 
 const AWAY = { standing: Standing.REPLACED, state: NodeState.DOWN };

@@ -12,7 +12,7 @@ import {
   withoutOthers,
 } from "../../../src/core/cluster/map/supernodes.ts";
 import { baseOf, NO_VOTE, termOf, withAccepted, withPromise } from "../../../src/core/cluster/map/votes.ts";
-import type { ClusterMap } from "../../../src/core/wire/messages.ts";
+import type { ClusterMap } from "../../../src/core/wire/generated/messages.ts";
 import { testMap } from "../../client/fakes.ts";
 
 const member = (number: number) => ({ number, address: `s${number}:1`, diskId: `disk-${number}`, format: 4, storeLevel: 1 });

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { storageFindings } from "../../../src/core/doctor/storage.ts";
-import { NodeState } from "../../../src/core/wire/messages.ts";
+import { NodeState } from "../../../src/core/wire/generated/messages.ts";
 
 const GIB = 2 ** 30;
 

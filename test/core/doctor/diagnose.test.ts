@@ -13,7 +13,7 @@ import { DOCTOR_EXAMPLES_MAX } from "../../../src/core/doctor/finding.ts";
 import { healthRows, hostRows } from "../../../src/core/doctor/health-rows.ts";
 import type { KnownAccount } from "../../../src/core/doctor/observations.ts";
 import { FREE_BYTES_MIN, LOW_SPACE_BYTES } from "../../../src/core/limits.ts";
-import { NodeState, SecurityMode } from "../../../src/core/wire/messages.ts";
+import { NodeState, SecurityMode } from "../../../src/core/wire/generated/messages.ts";
 import { statusReply } from "../../../src/supernode/status.ts";
 import { mapOf, observationsOf, single, type World } from "./fakes.ts";
 

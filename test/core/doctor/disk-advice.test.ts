@@ -4,7 +4,7 @@ import { diagnose } from "../../../src/core/doctor/diagnose.ts";
 import { addition, emptying, lostDiskChoice, moreCopies, moreMachines, moreRoom } from "../../../src/core/doctor/disk-advice.ts";
 import { commonLaunch } from "../../../src/core/doctor/launch.ts";
 import { ownStoreFlags } from "../../../src/core/doctor/other-port.ts";
-import { Standing } from "../../../src/core/wire/messages.ts";
+import { Standing } from "../../../src/core/wire/generated/messages.ts";
 import { observationsOf } from "./fakes.ts";
 
 const SINGLE = { nodes: 1, n: 1, w: 1, r: 1 };

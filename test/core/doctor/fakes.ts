@@ -1,7 +1,7 @@
 /** Facts about a healthy cluster. Tests change them for the worse. */
 import type { Observations, ServerAnswer } from "../../../src/core/doctor/observations.ts";
-import type { NodeStatus, StatusReply } from "../../../src/core/wire/messages.ts";
-import { type ClusterMap, type Configuration, NodeState } from "../../../src/core/wire/messages.ts";
+import type { NodeStatus, StatusReply } from "../../../src/core/wire/generated/messages.ts";
+import { type ClusterMap, type Configuration, NodeState } from "../../../src/core/wire/generated/messages.ts";
 
 export interface World {
   readonly nodes?: number;

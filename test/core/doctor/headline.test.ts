@@ -4,7 +4,7 @@ import { byCause } from "../../../src/core/doctor/causes.ts";
 import { diagnose } from "../../../src/core/doctor/diagnose.ts";
 import { headline, observedHeadline, statusHeadline } from "../../../src/core/doctor/headline.ts";
 import { answering } from "../../../src/core/doctor/observations.ts";
-import { Standing } from "../../../src/core/wire/messages.ts";
+import { Standing } from "../../../src/core/wire/generated/messages.ts";
 import { statusOf } from "../../../src/frontends/console/cluster/status.ts";
 import { observationsOf, type World } from "./fakes.ts";
 

@@ -4,7 +4,7 @@ import { withStanding } from "../../../src/core/cluster/membership/leave.ts";
 import { diagnose } from "../../../src/core/doctor/diagnose.ts";
 import { dyingDiskHints } from "../../../src/core/doctor/disk-advice.ts";
 import { headline } from "../../../src/core/doctor/headline.ts";
-import { Standing } from "../../../src/core/wire/messages.ts";
+import { Standing } from "../../../src/core/wire/generated/messages.ts";
 import { statusOf } from "../../../src/frontends/console/cluster/status.ts";
 import { mapOf, observationsOf, observedMembers } from "./fakes.ts";
 

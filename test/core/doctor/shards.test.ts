@@ -9,7 +9,7 @@ import { headline } from "../../../src/core/doctor/headline.ts";
 import { healthRows } from "../../../src/core/doctor/health-rows.ts";
 import { storeLevelFindings } from "../../../src/core/doctor/store-level.ts";
 import { failuresTolerated } from "../../../src/core/register/redundancy.ts";
-import { Standing, type StorageStatus } from "../../../src/core/wire/messages.ts";
+import { Standing, type StorageStatus } from "../../../src/core/wire/generated/messages.ts";
 import { statusOf } from "../../../src/frontends/console/cluster/status.ts";
 import { storageGauges } from "../../../src/supernode/monitoring/storage-metrics.ts";
 import { observationsOf, single, type World } from "./fakes.ts";

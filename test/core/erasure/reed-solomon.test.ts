@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import fc from "fast-check";
 import wabt from "wabt";
 import { encodeStripe } from "../../../src/core/erasure/encode-stripe.ts";
-import { KERNEL_MODULE } from "../../../src/core/erasure/kernel-module.ts";
+import { KERNEL_MODULE } from "../../../src/core/erasure/generated/kernel-module.ts";
 import { decodeData } from "../../../src/core/erasure/reed-solomon.ts";
 import { DATA_SHARDS_MAX, PARITY_SHARDS_MAX } from "../../../src/core/limits.ts";
 import { shardName } from "../../../src/core/wire/stripe.ts";

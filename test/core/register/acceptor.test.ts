@@ -7,7 +7,7 @@ import { ABSENT, compareBallots } from "../../../src/core/register/ballot.ts";
 import { BallotCounter } from "../../../src/core/register/counter.ts";
 import { LeapBudget } from "../../../src/core/register/leap-budget.ts";
 import { PromiseTable } from "../../../src/core/register/promises.ts";
-import type { Ballot } from "../../../src/core/wire/messages.ts";
+import type { Ballot } from "../../../src/core/wire/generated/messages.ts";
 
 const ballot = (counter: number, node = 1, configuration = 1): Ballot => ({ configuration, counter, node });
 const anyBallot = fc.record({

@@ -14,7 +14,7 @@ import { absentHead, isLive, keptVersion } from "../../../src/core/register/head
 import { archiving, versionsBeyondRetention } from "../../../src/core/register/history.ts";
 import { HISTORY_BYTES_MAX } from "../../../src/core/register/history-room.ts";
 import { headCodec } from "../../../src/core/wire/codec.ts";
-import type { Amend, Extent, Head, Mutate, OperationId, Version } from "../../../src/core/wire/messages.ts";
+import type { Amend, Extent, Head, Mutate, OperationId, Version } from "../../../src/core/wire/generated/messages.ts";
 
 let drawn = 0;
 function id(stamp = 1_000): OperationId {

@@ -6,7 +6,7 @@ import { ABSENT } from "../../../src/core/register/ballot.ts";
 import { prepare } from "../../../src/core/register/proposer.ts";
 import { readRegister } from "../../../src/core/register/reader.ts";
 import { headCodec } from "../../../src/core/wire/codec.ts";
-import type { AnswerBody } from "../../../src/core/wire/messages.ts";
+import type { AnswerBody } from "../../../src/core/wire/generated/messages.ts";
 import { ballot, someBytes, testHead, testVersion } from "../../client/fakes.ts";
 
 // Replicas 1 and 3 are a quorum of both sets. Without replica 3, the first set also needs 2, and the second one needs 4.

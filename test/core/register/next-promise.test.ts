@@ -6,7 +6,7 @@ import { ABSENT } from "../../../src/core/register/ballot.ts";
 import { BallotCounter } from "../../../src/core/register/counter.ts";
 import { LeapBudget } from "../../../src/core/register/leap-budget.ts";
 import { propose, type Replicas } from "../../../src/core/register/proposer.ts";
-import type { AnswerBody, Ballot, Configuration, RequestBody } from "../../../src/core/wire/messages.ts";
+import type { AnswerBody, Ballot, Configuration, RequestBody } from "../../../src/core/wire/generated/messages.ts";
 
 const ballot = (counter: number, node = 1): Ballot => ({ configuration: 1, counter, node });
 const NOTHING = { ballot: ABSENT };

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { decisiveNeed, reaches, readNeed, Tally, writeNeed } from "../../../src/core/register/quorum.ts";
-import type { Configuration } from "../../../src/core/wire/messages.ts";
+import type { Configuration } from "../../../src/core/wire/generated/messages.ts";
 
 const sizes = fc
   .integer({ min: 1, max: 7 })

@@ -7,7 +7,7 @@ import { QUORUM_TIMEOUT_MS, READ_HEDGE_MS } from "../../../src/core/limits.ts";
 import { ABSENT } from "../../../src/core/register/ballot.ts";
 import { type ReadPace, type RegisterRead, readRegister } from "../../../src/core/register/reader.ts";
 import { headCodec } from "../../../src/core/wire/codec.ts";
-import type { AnswerBody, Configuration } from "../../../src/core/wire/messages.ts";
+import type { AnswerBody, Configuration } from "../../../src/core/wire/generated/messages.ts";
 import { ballot, held, someBytes, testHead, testVersion } from "../../client/fakes.ts";
 
 const HEDGE_MS = 3;

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { outcomeOf } from "../../../src/core/doctor/exposure.ts";
 import { failuresTolerated, partitionStates } from "../../../src/core/register/redundancy.ts";
-import { type ClusterMap, type Node, NodeState } from "../../../src/core/wire/messages.ts";
+import { type ClusterMap, type Node, NodeState } from "../../../src/core/wire/generated/messages.ts";
 import { mapOf } from "../cluster/maps.ts";
 
 const aliveIn = ({ nodes }: ClusterMap) => nodes.flatMap(({ state, number }) => (state === NodeState.UP ? [number] : []));

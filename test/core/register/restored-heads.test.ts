@@ -4,7 +4,7 @@ import { decide, WINDOW_OPERATIONS } from "../../../src/core/register/decide.ts"
 import { absentHead, newestStamp } from "../../../src/core/register/head.ts";
 import { selectRestored } from "../../../src/core/register/restored-heads.ts";
 import { headCodec } from "../../../src/core/wire/codec.ts";
-import type { Head, Mutate, Promised } from "../../../src/core/wire/messages.ts";
+import type { Head, Mutate, Promised } from "../../../src/core/wire/generated/messages.ts";
 import { ballot, someBytes, testVersion } from "../../client/fakes.ts";
 
 type Step = (head: Head) => Head;

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { DROP_COPIES_AFTER_MS } from "../../../src/core/cluster/capacity/storage.ts";
 import { formatDropTime } from "../../../src/core/views/storage.ts";
-import type { StorageScheme } from "../../../src/core/wire/messages.ts";
+import type { StorageScheme } from "../../../src/core/wire/generated/messages.ts";
 
 const shown = (dropCopiesAfterMs: number): string =>
   formatDropTime({ k: 4, m: 2, dropCopiesAfterMs } as StorageScheme).join("\n");

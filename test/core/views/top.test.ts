@@ -1,7 +1,7 @@
 /** What `qdfs top` shows, from the numbers to the lines. */
 import { expect, test } from "bun:test";
 import { orderAfter, topLines, topOf } from "../../../src/core/views/top.ts";
-import type { Series } from "../../../src/core/wire/messages.ts";
+import type { Series } from "../../../src/core/wire/generated/messages.ts";
 import { observationsOf } from "../doctor/fakes.ts";
 
 const GIB = 2 ** 30;

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { generate, staleFiles } from "../../../src/tools/codecs.ts";
 import { PROTO_TEXTS, parseProtos, root } from "../../../src/tools/protos.ts";
 
-const TYPES = "src/core/wire/messages.ts";
+const TYPES = "src/core/wire/generated/messages.ts";
 const typesOf = (text: string) => generate(parseProtos([`syntax = "proto3";\npackage qdfs.v1;\n${text}`]))[TYPES];
 
 test("the generated files match the .proto files", () => {

@@ -4,8 +4,8 @@ import { codeOf } from "../../../src/core/base/errors.ts";
 import { archivedBelow } from "../../../src/core/register/archived.ts";
 import { fileIdOf } from "../../../src/core/register/file-id.ts";
 import { headCodec } from "../../../src/core/wire/codec.ts";
+import { Kind, type Version } from "../../../src/core/wire/generated/messages.ts";
 import { operationsNamed, summarizeHead, versionsNamed } from "../../../src/core/wire/head-summary.ts";
-import { Kind, type Version } from "../../../src/core/wire/messages.ts";
 import { labelsOf } from "../../../src/core/wire/object-labels.ts";
 
 const number = fc.nat(2 ** 40);

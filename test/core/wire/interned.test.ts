@@ -3,8 +3,8 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import protobuf from "protobufjs";
 import { codecOf, mapCodec } from "../../../src/core/wire/codec.ts";
+import type { ClusterMap, Configuration } from "../../../src/core/wire/generated/messages.ts";
 import { INTERNED_MAX } from "../../../src/core/wire/interned.ts";
-import type { ClusterMap, Configuration } from "../../../src/core/wire/messages.ts";
 import { refusalOf } from "../../support/refusal.ts";
 import { mapOf } from "../cluster/maps.ts";
 

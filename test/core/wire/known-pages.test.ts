@@ -1,8 +1,8 @@
 /** A listing that a client repeats costs little, and still shows every change. */
 import { expect, test } from "bun:test";
 import { codecOf } from "../../../src/core/wire/codec.ts";
+import type { NameEntry, NamePage, NamesRequest } from "../../../src/core/wire/generated/messages.ts";
 import { KnownPages, pageEncoder } from "../../../src/core/wire/known-pages.ts";
-import type { NameEntry, NamePage, NamesRequest } from "../../../src/core/wire/messages.ts";
 
 const REQUEST: NamesRequest = { prefix: "/", delimiter: "", after: "", limit: 0, deleted: false, eventual: false };
 

@@ -4,7 +4,7 @@ import { once } from "../../../src/core/base/bytes.ts";
 import { checksumOf } from "../../../src/core/base/checksum.ts";
 import { diagnose } from "../../../src/core/doctor/diagnose.ts";
 import { headCodec } from "../../../src/core/wire/codec.ts";
-import { LeaveStep } from "../../../src/core/wire/messages.ts";
+import { LeaveStep } from "../../../src/core/wire/generated/messages.ts";
 import { isShardName } from "../../../src/core/wire/stripe.ts";
 import { Rounds } from "../../../src/datanode/coordinator/rounds.ts";
 import { OwnerSearch } from "../../../src/datanode/garbage/chunks/owner-search.ts";

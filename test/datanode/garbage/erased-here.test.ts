@@ -5,7 +5,7 @@ import { olderWith, withArchived } from "../../../src/core/register/archived.ts"
 import { ABSENT } from "../../../src/core/register/ballot.ts";
 import { absentHead } from "../../../src/core/register/head.ts";
 import { headCodec } from "../../../src/core/wire/codec.ts";
-import { type AnswerBody, type Ballot, Want } from "../../../src/core/wire/messages.ts";
+import { type AnswerBody, type Ballot, Want } from "../../../src/core/wire/generated/messages.ts";
 import { type Absence, absenceHere } from "../../../src/datanode/reconciler/erased-here.ts";
 import { ballot, HELD_ABSENT } from "../../client/fakes.ts";
 

@@ -4,7 +4,7 @@ import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { DAY_MS } from "../../../src/core/base/units.ts";
 import { configurationOf, replicasOf } from "../../../src/core/cluster/map/map.ts";
 import { partitionsOf } from "../../../src/core/cluster/membership/leave.ts";
-import { LeaveStep } from "../../../src/core/wire/messages.ts";
+import { LeaveStep } from "../../../src/core/wire/generated/messages.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 

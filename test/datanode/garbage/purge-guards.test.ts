@@ -7,7 +7,7 @@ import { partName, uploadName } from "../../../src/core/base/register-name.ts";
 import { LOCK } from "../../../src/core/cluster/retention/locks.ts";
 import { OPERATION_BUDGET_MS } from "../../../src/core/limits.ts";
 import { headAlone, NO_VERSION } from "../../../src/core/register/head.ts";
-import { PurgeStep } from "../../../src/core/wire/messages.ts";
+import { PurgeStep } from "../../../src/core/wire/generated/messages.ts";
 import { Workers } from "../../../src/core/workers/workers.ts";
 import { Coordinator } from "../../../src/datanode/coordinator/coordinator.ts";
 import { RecentPuts } from "../../../src/datanode/garbage/chunks/recent-puts.ts";

@@ -11,7 +11,7 @@ import { LOCK } from "../../../src/core/cluster/retention/locks.ts";
 import { SETTINGS_KNOWN_MS } from "../../../src/core/limits.ts";
 import { absentHead } from "../../../src/core/register/head.ts";
 import { headCodec } from "../../../src/core/wire/codec.ts";
-import { LeaveStep, PurgeStep } from "../../../src/core/wire/messages.ts";
+import { LeaveStep, PurgeStep } from "../../../src/core/wire/generated/messages.ts";
 import { NOTHING_PURGED } from "../../../src/core/wire/purge.ts";
 import { Workers } from "../../../src/core/workers/workers.ts";
 import { ChunkCollector } from "../../../src/datanode/garbage/chunks/chunk-collector.ts";

@@ -4,7 +4,7 @@ import { afterEach, beforeAll, expect, spyOn, test } from "bun:test";
 import { once } from "../../../src/core/base/bytes.ts";
 import { checksumOf, warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { partitionsOf } from "../../../src/core/cluster/membership/leave.ts";
-import { LeaveStep } from "../../../src/core/wire/messages.ts";
+import { LeaveStep } from "../../../src/core/wire/generated/messages.ts";
 import { chunkOfShard, isShardName, shardName } from "../../../src/core/wire/stripe.ts";
 import { StrayCollector } from "../../../src/datanode/garbage/chunks/stray-collector.ts";
 import { Peers } from "../../../src/datanode/membership/peers.ts";

@@ -10,7 +10,7 @@ import { decide } from "../../../src/core/register/decide.ts";
 import { absentHead } from "../../../src/core/register/head.ts";
 import { LeapBudget } from "../../../src/core/register/leap-budget.ts";
 import { headCodec } from "../../../src/core/wire/codec.ts";
-import type { Ballot, Head } from "../../../src/core/wire/messages.ts";
+import type { Ballot, Head } from "../../../src/core/wire/generated/messages.ts";
 import { Replica } from "../../../src/datanode/replica/replica.ts";
 
 const ballot = (counter: number): Ballot => ({ configuration: 1, counter, node: 1 });

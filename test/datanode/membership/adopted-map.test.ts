@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { codeOf } from "../../../src/core/base/errors.ts";
 import { PARTITIONS } from "../../../src/core/limits.ts";
-import { type ClusterMap, NodeState } from "../../../src/core/wire/messages.ts";
+import { type ClusterMap, NodeState } from "../../../src/core/wire/generated/messages.ts";
 import { AdoptedMap, type MapDisk } from "../../../src/datanode/membership/adopted-map.ts";
 import { withNewIncarnation } from "../../../src/supernode/membership/incarnations.ts";
 import { quickMapDisk } from "../../client/fakes.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { type ErrorCode, QdfsError } from "../../../src/core/base/errors.ts";
-import type { EnrollRequest } from "../../../src/core/wire/messages.ts";
+import type { EnrollRequest } from "../../../src/core/wire/generated/messages.ts";
 import { enroll } from "../../../src/datanode/membership/enrollment.ts";
 import { SuperNodes } from "../../../src/datanode/membership/supernodes.ts";
 import { codeFrom } from "../../support/refusal.ts";

@@ -1,7 +1,7 @@
 import { expect, spyOn, test } from "bun:test";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
-import type { JoinRequest } from "../../../src/core/wire/messages.ts";
+import type { JoinRequest } from "../../../src/core/wire/generated/messages.ts";
 import { AdoptedMap } from "../../../src/datanode/membership/adopted-map.ts";
 import { Heartbeats } from "../../../src/datanode/membership/heartbeats.ts";
 import { SuperNodes } from "../../../src/datanode/membership/supernodes.ts";

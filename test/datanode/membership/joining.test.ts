@@ -3,7 +3,7 @@ import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import { MemoryNodeStore } from "../../../src/adapters/storage/memory/memory-node-store.ts";
 import { CONTROL_CALL_MS } from "../../../src/core/limits.ts";
 import type { ControlConnection } from "../../../src/core/ports.ts";
-import type { JoinRequest } from "../../../src/core/wire/messages.ts";
+import type { JoinRequest } from "../../../src/core/wire/generated/messages.ts";
 import { admit, join } from "../../../src/datanode/membership/joining.ts";
 import { knownSuperNodes, SuperNodes } from "../../../src/datanode/membership/supernodes.ts";
 import { Startup } from "../../../src/datanode/startup.ts";

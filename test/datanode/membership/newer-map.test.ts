@@ -3,7 +3,7 @@ import { beforeAll, describe, expect, test } from "bun:test";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { partitionOf } from "../../../src/core/cluster/map/map.ts";
 import { mapCodec } from "../../../src/core/wire/codec.ts";
-import { type Answer, type ClusterMap, type RequestBody, Want } from "../../../src/core/wire/messages.ts";
+import { type Answer, type ClusterMap, type RequestBody, Want } from "../../../src/core/wire/generated/messages.ts";
 import { MAP_WAIT_MS } from "../../../src/datanode/dispatcher.ts";
 import { signed } from "../../../src/verify/sim/signed-maps.ts";
 import { ANYONE } from "../../client/fakes.ts";

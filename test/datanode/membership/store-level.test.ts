@@ -1,7 +1,7 @@
 /** The level that binds servers only (P45), with real servers in memory. */
 import { expect, test } from "bun:test";
 import { STORE_LEVEL, storeLevelOf, withStoreLevel } from "../../../src/core/cluster/levels/store-level.ts";
-import type { AnswerBody } from "../../../src/core/wire/messages.ts";
+import type { AnswerBody } from "../../../src/core/wire/generated/messages.ts";
 import { heartbeat, joinRequest, refusal, ScriptedCluster } from "../../supernode/scripted-cluster.ts";
 import { codeFrom } from "../../support/refusal.ts";
 import { MemoryCluster } from "../memory-cluster.ts";

@@ -5,7 +5,7 @@ import { heardIn, heardText } from "../../../src/adapters/storage/stored-values.
 import { newMemberKey, pemOf } from "../../../src/core/access/keys.ts";
 import { type CountKey, countKeyOf, signedCount } from "../../../src/core/access/signed-count.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
-import type { ClusterMap, Hello, Run } from "../../../src/core/wire/messages.ts";
+import type { ClusterMap, Hello, Run } from "../../../src/core/wire/generated/messages.ts";
 import { Witness } from "../../../src/datanode/replica/witness.ts";
 import { testMap } from "../../client/fakes.ts";
 

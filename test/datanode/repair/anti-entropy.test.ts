@@ -11,7 +11,7 @@ import { partitionOf } from "../../../src/core/cluster/map/map.ts";
 import type { NodeWrites } from "../../../src/core/datanode-ports.ts";
 import { absentHead } from "../../../src/core/register/head.ts";
 import { batchCodec, headCodec } from "../../../src/core/wire/codec.ts";
-import type { ClusterMap, Compare, Configuration, RequestBody } from "../../../src/core/wire/messages.ts";
+import type { ClusterMap, Compare, Configuration, RequestBody } from "../../../src/core/wire/generated/messages.ts";
 import { Workers } from "../../../src/core/workers/workers.ts";
 import { Alarms } from "../../../src/datanode/health/alarms.ts";
 import type { ChunkDifference, FileDifference, RepairOutcome } from "../../../src/datanode/reconciler/anti-entropy-repair.ts";

@@ -24,7 +24,7 @@ import { checksumOf } from "../../../src/core/base/checksum.ts";
 import type { AcceptWrite } from "../../../src/core/datanode-ports.ts";
 import { absentHead } from "../../../src/core/register/head.ts";
 import { batchCodec, headCodec } from "../../../src/core/wire/codec.ts";
-import type { AnswerBody, ClusterMap, RequestBody } from "../../../src/core/wire/messages.ts";
+import type { AnswerBody, ClusterMap, RequestBody } from "../../../src/core/wire/generated/messages.ts";
 import { Workers } from "../../../src/core/workers/workers.ts";
 import { DataNode } from "../../../src/datanode/datanode.ts";
 import { Alarms } from "../../../src/datanode/health/alarms.ts";

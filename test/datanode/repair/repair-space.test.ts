@@ -4,7 +4,7 @@ import type { Client } from "../../../src/client/client.ts";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { diagnose } from "../../../src/core/doctor/diagnose.ts";
 import { FREE_BYTES_MIN } from "../../../src/core/limits.ts";
-import { LeaveStep } from "../../../src/core/wire/messages.ts";
+import { LeaveStep } from "../../../src/core/wire/generated/messages.ts";
 import { validateOutsider } from "../../../src/datanode/check-request.ts";
 import { someBytes } from "../../client/fakes.ts";
 import { LONG } from "../../support/long.ts";

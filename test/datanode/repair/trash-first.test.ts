@@ -3,7 +3,7 @@ import { afterEach, beforeAll, expect, test } from "bun:test";
 import type { Client } from "../../../src/client/client.ts";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { FREE_BYTES_MIN } from "../../../src/core/limits.ts";
-import { LeaveStep } from "../../../src/core/wire/messages.ts";
+import { LeaveStep } from "../../../src/core/wire/generated/messages.ts";
 import { someBytes } from "../../client/fakes.ts";
 import { LONG } from "../../support/long.ts";
 import { MemoryCluster } from "../memory-cluster.ts";

@@ -7,7 +7,7 @@ import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
 import { withStorage } from "../../../src/core/cluster/capacity/storage-plan.ts";
 import { encodeStripe } from "../../../src/core/erasure/encode-stripe.ts";
-import { LeaveStep } from "../../../src/core/wire/messages.ts";
+import { LeaveStep } from "../../../src/core/wire/generated/messages.ts";
 import { isShardName, shardName } from "../../../src/core/wire/stripe.ts";
 import { Holders } from "../../../src/datanode/chunks/shard-holders.ts";
 import { nextStep } from "../../../src/datanode/stripes/next-step.ts";

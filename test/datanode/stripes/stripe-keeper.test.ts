@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
-import { NodeState } from "../../../src/core/wire/messages.ts";
+import { NodeState } from "../../../src/core/wire/generated/messages.ts";
 import { Workers } from "../../../src/core/workers/workers.ts";
 import { StripeKeeper } from "../../../src/datanode/stripes/stripe-keeper.ts";
 import { DROP_TIMES_MAX, TASKS_MAX } from "../../../src/datanode/stripes/stripe-tasks.ts";

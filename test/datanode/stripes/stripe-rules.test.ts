@@ -2,7 +2,7 @@
 
 import { expect, test } from "bun:test";
 import { QdfsError } from "../../../src/core/base/errors.ts";
-import { Standing } from "../../../src/core/wire/messages.ts";
+import { Standing } from "../../../src/core/wire/generated/messages.ts";
 import { UnownedDataSweep } from "../../../src/datanode/migration/unowned-data-sweep.ts";
 import { ShardCollector } from "../../../src/datanode/stripes/shard-collector.ts";
 import {

@@ -6,7 +6,7 @@ import { checksumOf, sha256, warmUpChecksums } from "../../../src/core/base/chec
 import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../../src/core/cluster/map/map.ts";
 import { MIGRATION_BYTES_PER_SEC } from "../../../src/core/limits.ts";
-import { LeaveStep } from "../../../src/core/wire/messages.ts";
+import { LeaveStep } from "../../../src/core/wire/generated/messages.ts";
 import { chunkOfShard, isShardName, shardName } from "../../../src/core/wire/stripe.ts";
 import { someBytes } from "../../client/fakes.ts";
 import { LONG } from "../../support/long.ts";

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { SqliteMapStore } from "../../../src/adapters/storage/supernode/map-store.ts";
-import type { ClusterMap } from "../../../src/core/wire/messages.ts";
+import type { ClusterMap } from "../../../src/core/wire/generated/messages.ts";
 import { treeOf } from "../../../src/tools/file-trees.ts";
 import { bytesOf, makeTree, putText, scratch, startCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";

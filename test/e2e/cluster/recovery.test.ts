@@ -6,7 +6,7 @@ import { SqliteCatalogueStore } from "../../../src/adapters/storage/supernode/ca
 import { connect } from "../../../src/client/connect.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
 import type { CatalogueFile } from "../../../src/core/supernode-ports.ts";
-import { ListKind } from "../../../src/core/wire/messages.ts";
+import { ListKind } from "../../../src/core/wire/generated/messages.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { bytesOf, fails, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";

@@ -7,7 +7,7 @@ import { newMemberKey, publicPartOf } from "../../../src/core/access/keys.ts";
 import { formatToken, tokenIn } from "../../../src/core/access/token.ts";
 import { SCRUB_PERIOD_MS } from "../../../src/core/limits.ts";
 import { mapCodec } from "../../../src/core/wire/codec.ts";
-import { type ClusterMap, Want } from "../../../src/core/wire/messages.ts";
+import { type ClusterMap, Want } from "../../../src/core/wire/generated/messages.ts";
 import { type ServedDataNode, serveDataNode } from "../../../src/datanode/serve.ts";
 import { type ServedSuperNode, serveSuperNode } from "../../../src/supernode/serve.ts";
 import { freePort } from "../../../src/tools/free-port.ts";

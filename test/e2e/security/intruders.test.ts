@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { connect } from "../../../src/client/connect.ts";
 import { onBehalfOf } from "../../../src/core/access/credentials.ts";
 import type { Credentials } from "../../../src/core/ports.ts";
-import { Want } from "../../../src/core/wire/messages.ts";
+import { Want } from "../../../src/core/wire/generated/messages.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { bytesOf, putText, startCluster, until } from "../../support/harness.ts";
 import {

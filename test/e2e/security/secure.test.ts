@@ -10,7 +10,7 @@ import { formatToken, tokenIn } from "../../../src/core/access/token.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { parseQuorumSpec } from "../../../src/core/cluster/quorum/quorum-spec.ts";
 import { SCRUB_PERIOD_MS } from "../../../src/core/limits.ts";
-import { Want } from "../../../src/core/wire/messages.ts";
+import { Want } from "../../../src/core/wire/generated/messages.ts";
 import { serveDataNode } from "../../../src/datanode/serve.ts";
 import { serveSuperNode } from "../../../src/supernode/serve.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";

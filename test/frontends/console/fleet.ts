@@ -21,7 +21,7 @@ import { HeardCounter } from "../../../src/core/register/heard-counter.ts";
 import type { CatalogueFile } from "../../../src/core/supernode-ports.ts";
 import { mapCodec } from "../../../src/core/wire/codec.ts";
 import { failureAnswer } from "../../../src/core/wire/failure.ts";
-import { type AnswerBody, type ClusterMap, Kind, type RequestBody } from "../../../src/core/wire/messages.ts";
+import { type AnswerBody, type ClusterMap, Kind, type RequestBody } from "../../../src/core/wire/generated/messages.ts";
 import { ballot, head, heartbeat, joinRequest } from "../../supernode/scripted-cluster.ts";
 
 const runtime = realRuntime("quiet");

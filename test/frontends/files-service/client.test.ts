@@ -19,7 +19,7 @@ import { QdfsError } from "../../../src/core/base/errors.ts";
 import { INLINE_BYTES_MAX, MIB, PATH_BYTES_MAX, SCRUB_PERIOD_MS } from "../../../src/core/limits.ts";
 import type { Timers } from "../../../src/core/ports.ts";
 import { codecOf } from "../../../src/core/wire/codec.ts";
-import { Kind } from "../../../src/core/wire/messages.ts";
+import { Kind } from "../../../src/core/wire/generated/messages.ts";
 import { serveDataNode } from "../../../src/datanode/serve.ts";
 import { STALL_MS } from "../../../src/frontends/files-service/client/call.ts";
 import type { FilesClient } from "../../../src/frontends/files-service/client/files-client.ts";

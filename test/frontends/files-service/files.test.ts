@@ -19,7 +19,7 @@ import { type Token, tokenIn } from "../../../src/core/access/token.ts";
 import { codeOf, QdfsError } from "../../../src/core/base/errors.ts";
 import { MIB, SCRUB_PERIOD_MS } from "../../../src/core/limits.ts";
 import { WINDOW_OPERATIONS } from "../../../src/core/register/decide.ts";
-import { type Account, SecurityMode } from "../../../src/core/wire/messages.ts";
+import { type Account, SecurityMode } from "../../../src/core/wire/generated/messages.ts";
 import { type ServedDataNode, serveDataNode } from "../../../src/datanode/serve.ts";
 import { CREDENTIALS_MAX } from "../../../src/frontends/files-service/clients.ts";
 import { UNARY_BYTES_MAX } from "../../../src/frontends/files-service/front-end.ts";

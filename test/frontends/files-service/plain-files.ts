@@ -10,7 +10,7 @@ import {
   status,
 } from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
-import type { FileChangeReply, FileReply, FileVersionsReply, ListFilesReply } from "../../../src/core/wire/messages.ts";
+import type { FileChangeReply, FileReply, FileVersionsReply, ListFilesReply } from "../../../src/core/wire/generated/messages.ts";
 
 export const PROTO_DIRECTORY = join(import.meta.dir, "../../../proto/qdfs/v1");
 const SERVICE = loadSync(join(PROTO_DIRECTORY, "files.proto"), { longs: Number, defaults: true })[

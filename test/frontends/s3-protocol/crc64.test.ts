@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { createCRC64 } from "hash-wasm";
 import wabt from "wabt";
 import { Crc64 } from "../../../src/frontends/s3-protocol/crc64/crc64.ts";
-import { KERNEL_MODULE } from "../../../src/frontends/s3-protocol/crc64/kernel-module.ts";
+import { KERNEL_MODULE } from "../../../src/frontends/s3-protocol/crc64/generated/kernel-module.ts";
 
 const hex = (crc) => Buffer.from(crc.digest()).toString("hex");
 

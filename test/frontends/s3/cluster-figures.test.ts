@@ -1,7 +1,7 @@
 /** test/monitoring/minio-alerts.test.ts checks the same figures with real disks, MinIO and Prometheus. */
 import { expect, test } from "bun:test";
 import { FREE_BYTES_MIN, MIB } from "../../../src/core/limits.ts";
-import { Standing } from "../../../src/core/wire/messages.ts";
+import { Standing } from "../../../src/core/wire/generated/messages.ts";
 import { figuresOf } from "../../../src/frontends/s3/cluster-figures.ts";
 import { MemoryCluster } from "../../datanode/memory-cluster.ts";
 

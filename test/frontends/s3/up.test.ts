@@ -3,7 +3,7 @@ import { expect, spyOn, test } from "bun:test";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { administratorOf } from "../../../src/cli/administration/administrator.ts";
 import { serveUpS3 } from "../../../src/cli/serve/up-s3.ts";
-import { SecurityMode } from "../../../src/core/wire/messages.ts";
+import { SecurityMode } from "../../../src/core/wire/generated/messages.ts";
 import { serveS3 } from "../../../src/frontends/s3/serve.ts";
 import { provision } from "../../../src/host/provisioning/provision.ts";
 import { ServedS3 } from "./served.ts";

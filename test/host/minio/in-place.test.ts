@@ -9,7 +9,7 @@ import { localizeSingleHost } from "../../../src/cli/machines/single-host.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
 import { parseQuorumSpec } from "../../../src/core/cluster/quorum/quorum-spec.ts";
 import { FREE_BYTES_MIN, KIB, MIB } from "../../../src/core/limits.ts";
-import { NodeState } from "../../../src/core/wire/messages.ts";
+import { NodeState } from "../../../src/core/wire/generated/messages.ts";
 import { formatOrigin, UPLOAD } from "../../../src/frontends/s3-protocol/attributes.ts";
 import { Move } from "../../../src/host/minio/migration.ts";
 import { readMoveRecord, writeMoveRecord } from "../../../src/host/minio/migration-record.ts";

@@ -7,7 +7,7 @@ import { writeIdentity } from "../../../src/adapters/storage/files/identity.ts";
 import { planWithoutLeader } from "../../../src/cli/machines/leaving-supernodes.ts";
 import { describeDisk, formatDiskId } from "../../../src/cli/machines/which-disk.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
-import { NodeState } from "../../../src/core/wire/messages.ts";
+import { NodeState } from "../../../src/core/wire/generated/messages.ts";
 import { withOperatorAdvice } from "../../../src/datanode/membership/enrollment.ts";
 import {
   formatAwaited,

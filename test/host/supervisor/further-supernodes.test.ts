@@ -1,6 +1,6 @@
 /** On which disks a single machine runs its SuperNodes. e2e/machines/any-disk.test.ts runs them. */
 import { expect, test } from "bun:test";
-import { NodeState, Standing } from "../../../src/core/wire/messages.ts";
+import { NodeState, Standing } from "../../../src/core/wire/generated/messages.ts";
 import { planFurther } from "../../../src/host/supervisor/machines/further-plan.ts";
 
 /** Four disks. `on` has the disk of each further member, by the offset of its port. */

@@ -8,7 +8,7 @@ import { clusterShapeOf, requireSeparatePorts } from "../../../src/cli/machines/
 import { adminSeedOf, formatClusterSecret, machineKeyOf, parseClusterSecret } from "../../../src/core/access/cluster-secret.ts";
 import { recoveredKey, sealedForRecovery } from "../../../src/core/access/recovery-key.ts";
 import { redactSecrets } from "../../../src/core/base/redact.ts";
-import { Standing } from "../../../src/core/wire/messages.ts";
+import { Standing } from "../../../src/core/wire/generated/messages.ts";
 import { inspectDirectory, visitDirectory } from "../../../src/host/supervisor/machines/directories.ts";
 import { assignSlots, displacedBy, incompleteMachines, needsSuperNode } from "../../../src/host/supervisor/machines/disk-plan.ts";
 import { Disks } from "../../../src/host/supervisor/machines/disks.ts";

@@ -21,7 +21,7 @@ import { STORE_LEVEL } from "../../../src/core/cluster/levels/store-level.ts";
 import type { ChunkFiles, NodeStore } from "../../../src/core/datanode-ports.ts";
 import { CHUNK_BYTES_DEFAULT, INLINE_BYTES_MAX, KEEP_VERSIONS_DEFAULT, PARTITIONS } from "../../../src/core/limits.ts";
 import { HeardCounter } from "../../../src/core/register/heard-counter.ts";
-import type { ClusterMap, Hello, JoinRequest, Policy } from "../../../src/core/wire/messages.ts";
+import type { ClusterMap, Hello, JoinRequest, Policy } from "../../../src/core/wire/generated/messages.ts";
 import { DataNode } from "../../../src/datanode/datanode.ts";
 import { admit } from "../../../src/datanode/membership/joining.ts";
 import { SuperNodes } from "../../../src/datanode/membership/supernodes.ts";

@@ -10,7 +10,7 @@ import type { AcceptWrite, ChunkRow, NodeWrites } from "../../../src/core/datano
 import { CEILING_STEP, CHUNK_BYTES_DEFAULT } from "../../../src/core/limits.ts";
 import { headCodec } from "../../../src/core/wire/codec.ts";
 import { chunkId } from "../../../src/core/wire/extents.ts";
-import { type Extent, Kind, type Version } from "../../../src/core/wire/messages.ts";
+import { type Extent, Kind, type Version } from "../../../src/core/wire/generated/messages.ts";
 
 export const BUCKET = "aged";
 /** Each part of a version is one chunk of this size. */

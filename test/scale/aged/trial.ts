@@ -5,7 +5,7 @@ import type { Client } from "../../../src/client/client.ts";
 import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
 import { KIB } from "../../../src/core/limits.ts";
 import { chunksOf } from "../../../src/core/wire/extents.ts";
-import type { Policy } from "../../../src/core/wire/messages.ts";
+import type { Policy } from "../../../src/core/wire/generated/messages.ts";
 import type { SuperNode } from "../../../src/supernode/supernode.ts";
 import { AgedCluster, type Disk } from "./cluster.ts";
 import { type Census, censusOf, contentOf, NOW_MS, PART_BYTES, pathOf, type Shape, type StoreName } from "./fabricate.ts";

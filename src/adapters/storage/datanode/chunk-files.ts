@@ -37,7 +37,7 @@ import type { ChunkFiles } from "../../../core/datanode-ports.ts";
 import type { ChunkBody, SealedBlob, StagedChunk } from "../../../core/ports.ts";
 import { RANGE_REQUEST_BYTES_MAX } from "../../../core/wire/blocks.ts";
 import { hasZerosIndex } from "../../../core/wire/extents.ts";
-import type { FileSystemUse } from "../../../core/wire/messages.ts";
+import type { FileSystemUse } from "../../../core/wire/generated/messages.ts";
 import { isShardName } from "../../../core/wire/stripe.ts";
 import { realRuntime } from "../../runtime/runtime.ts";
 import { CachedReader } from "../files/cached-read.ts";

@@ -5,7 +5,7 @@ import { NO_BYTES } from "../../../core/base/bytes.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import type { Erasure, NodeWrites, StoredChange } from "../../../core/datanode-ports.ts";
 import { ERASED_KEPT_MAX } from "../../../core/limits.ts";
-import type { Ballot } from "../../../core/wire/messages.ts";
+import type { Ballot } from "../../../core/wire/generated/messages.ts";
 import type { OwnedChunk } from "../../../core/wire/owned-chunk.ts";
 import type { Database } from "../sqlite/sqlite.ts";
 import { storedBallot, storedCount } from "../stored-values.ts";

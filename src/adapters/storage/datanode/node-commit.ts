@@ -6,7 +6,7 @@
 import { assert } from "../../../core/base/errors.ts";
 import type { ChunkId, Path } from "../../../core/base/ids.ts";
 import type { NodeWrites, VersionBytes } from "../../../core/datanode-ports.ts";
-import type { Ballot } from "../../../core/wire/messages.ts";
+import type { Ballot } from "../../../core/wire/generated/messages.ts";
 import { rowName } from "../../../core/wire/owned-chunk.ts";
 import type { ShardName } from "../../../core/wire/stripe.ts";
 import { type NewRow, type RowTransaction, type VersionRow, writeRows } from "../commit-rules.ts";

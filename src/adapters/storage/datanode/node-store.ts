@@ -26,7 +26,7 @@ import { FREE_BYTES_MIN, MIB } from "../../../core/limits.ts";
 import type { Log } from "../../../core/ports.ts";
 import { sameBallot } from "../../../core/register/ballot.ts";
 import { takePage } from "../../../core/store-page.ts";
-import type { Ballot } from "../../../core/wire/messages.ts";
+import type { Ballot } from "../../../core/wire/generated/messages.ts";
 import { type OwnedChunk, rowName } from "../../../core/wire/owned-chunk.ts";
 import type { ShardName } from "../../../core/wire/stripe.ts";
 import { highestSequence } from "../commit-rules.ts";

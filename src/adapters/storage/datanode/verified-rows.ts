@@ -1,7 +1,7 @@
 /** Reads the rows of `accepted`, compares them with their checksums, and records the damage that it finds. */
 import type { Path } from "../../../core/base/ids.ts";
 import { DAMAGED_HEAD } from "../../../core/datanode-ports.ts";
-import type { Ballot } from "../../../core/wire/messages.ts";
+import type { Ballot } from "../../../core/wire/generated/messages.ts";
 import type { Database, Statement } from "../sqlite/sqlite.ts";
 import { storedBallot } from "../stored-values.ts";
 import { type KnownDamage, showsDamage } from "./known-damage.ts";

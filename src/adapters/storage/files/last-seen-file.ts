@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import * as v from "valibot";
 import type { LastSeenFile } from "../../../core/supernode-ports.ts";
-import type { LastSeen } from "../../../core/wire/messages.ts";
+import type { LastSeen } from "../../../core/wire/generated/messages.ts";
 import { fileFailure } from "./file-failure.ts";
 import { watchDisk } from "./same-disk.ts";
 import { replaceSmallFile } from "./small-file.ts";

@@ -28,7 +28,7 @@ import type {
 import type { Timers } from "../../../core/ports.ts";
 import { sameBallot } from "../../../core/register/ballot.ts";
 import { takeChangePage, takePage } from "../../../core/store-page.ts";
-import type { Ballot } from "../../../core/wire/messages.ts";
+import type { Ballot } from "../../../core/wire/generated/messages.ts";
 import type { OwnedChunk } from "../../../core/wire/owned-chunk.ts";
 import { parseRowName, rowName } from "../../../core/wire/owned-chunk.ts";
 import type { ShardName } from "../../../core/wire/stripe.ts";

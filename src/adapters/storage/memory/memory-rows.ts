@@ -3,7 +3,7 @@ import { NO_BYTES } from "../../../core/base/bytes.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { DAMAGED_HEAD, type StoredChange, type VersionBytes } from "../../../core/datanode-ports.ts";
 import { ABSENT, compareBallots, sameBallot } from "../../../core/register/ballot.ts";
-import type { Ballot } from "../../../core/wire/messages.ts";
+import type { Ballot } from "../../../core/wire/generated/messages.ts";
 import type { NewRow, RowTransaction } from "../commit-rules.ts";
 import { JournaledMap } from "../journaled-map.ts";
 

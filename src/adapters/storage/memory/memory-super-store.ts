@@ -23,8 +23,8 @@ import type {
   MapStore,
   NamesQuery,
 } from "../../../core/supernode-ports.ts";
-import type { ClusterEvent, EventsRequest, NameEntry, StoredVote } from "../../../core/wire/messages.ts";
-import { type ClusterMap, Kind, type ListEntry, ListKind } from "../../../core/wire/messages.ts";
+import type { ClusterEvent, EventsRequest, NameEntry, StoredVote } from "../../../core/wire/generated/messages.ts";
+import { type ClusterMap, Kind, type ListEntry, ListKind } from "../../../core/wire/generated/messages.ts";
 import { firstAfter, type LogDraft, type LoggedFile, noteErased, noteListed, type Steps, sequenceOf } from "../catalogue-log.ts";
 import { DirectoryChanges } from "../directory-times.ts";
 import { deletedSince, groupEntry, namePage, nameRange } from "../name-page.ts";

@@ -20,7 +20,7 @@ import { isInline, isLive } from "../../../core/register/head.ts";
 import { versionsOf } from "../../../core/register/holdings.ts";
 import { headCodec } from "../../../core/wire/codec.ts";
 import { chunksOf } from "../../../core/wire/extents.ts";
-import type { Ballot, Head, Version } from "../../../core/wire/messages.ts";
+import type { Ballot, Head, Version } from "../../../core/wire/generated/messages.ts";
 import { pathSum } from "../datanode/row-sums.ts";
 import { FIXED_NAMES, type Loss, needsConsent, subjectOf } from "./loss.ts";
 import { type RowCopier, UNKNOWN_TABLE } from "./row-copier.ts";

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { formatCount } from "../../../core/base/units.ts";
 import { storeLevelOf } from "../../../core/cluster/levels/store-level.ts";
 import { roleForRegister } from "../../../core/register/holdings.ts";
-import type { ClusterMap } from "../../../core/wire/messages.ts";
+import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
 import type { DataDir } from "../data-dir.ts";
 import { chunkPath } from "../datanode/chunk-files.ts";
 import { COPY_RUNBOOK } from "../pages/cut-off.ts";

@@ -9,7 +9,7 @@ import { formatSize } from "../../../core/base/units.ts";
 import { FIRST_USE_LEVEL_MAX, STORE_LEVEL } from "../../../core/cluster/levels/store-level.ts";
 import { isReplica, replicasOf } from "../../../core/cluster/map/map.ts";
 import { rewriteRoomBytes } from "../../../core/limits.ts";
-import type { ClusterMap } from "../../../core/wire/messages.ts";
+import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
 import type { DataDir } from "../data-dir.ts";
 import { NODE_MIGRATIONS } from "../datanode/node-schema.ts";
 import { diskSpace } from "../files/disk-space.ts";

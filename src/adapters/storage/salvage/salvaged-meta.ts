@@ -2,7 +2,7 @@
 import { withIncarnation } from "../../../core/cluster/map/lineage.ts";
 import { CEILING_STEP } from "../../../core/limits.ts";
 import { mapCodec } from "../../../core/wire/codec.ts";
-import type { ClusterMap, Run } from "../../../core/wire/messages.ts";
+import type { ClusterMap, Run } from "../../../core/wire/generated/messages.ts";
 import { isDamage, type SqlValue } from "../sqlite/sqlite.ts";
 import { followedIn, incarnationsIn, incarnationsText, isCount } from "../stored-values.ts";
 import type { RowCopier } from "./row-copier.ts";

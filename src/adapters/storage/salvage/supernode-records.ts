@@ -1,7 +1,7 @@
 /** Reads what stopped SuperNodes know about a disk. Their databases may be damaged, too, and are not changed. */
 import { isOperatingFailure } from "../../../core/base/errors.ts";
 import { isRegisterName } from "../../../core/base/register-name.ts";
-import type { ClusterMap } from "../../../core/wire/messages.ts";
+import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
 import type { DataDir } from "../data-dir.ts";
 import { isDamage, SMALL_PAGE_BYTES } from "../sqlite/sqlite.ts";
 import { storedMap } from "../stored-values.ts";

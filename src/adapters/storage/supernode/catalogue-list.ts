@@ -6,7 +6,7 @@
 import { isMarker, markerOf } from "../../../core/base/register-name.ts";
 import { compareUtf8 } from "../../../core/base/utf8-order.ts";
 import type { CataloguePage, CatalogueQuery } from "../../../core/supernode-ports.ts";
-import { Kind, type ListEntry, ListKind } from "../../../core/wire/messages.ts";
+import { Kind, type ListEntry, ListKind } from "../../../core/wire/generated/messages.ts";
 import { type DirectoryPath, directoryOf } from "./catalogue-count.ts";
 import { type catalogueStatements, checkedListedRow, checkNeighbours, type ListedRow, MOVED_BIT } from "./catalogue-schema.ts";
 

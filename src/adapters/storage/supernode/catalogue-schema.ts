@@ -32,7 +32,7 @@
  * The counters of directories and partitions change in the same transaction as the files. So `du` and `status` are look-ups, and
  * a listing finds subdirectories without scanning them.
  */
-import { Kind } from "../../../core/wire/messages.ts";
+import { Kind } from "../../../core/wire/generated/messages.ts";
 import { type Database, damaged } from "../sqlite/sqlite.ts";
 import { isCount } from "../stored-values.ts";
 import { kindWithSums, matchesListedSum } from "./catalogue-sums.ts";

@@ -24,7 +24,7 @@ import type {
   ListedFile,
   NamesQuery,
 } from "../../../core/supernode-ports.ts";
-import { Kind, type NameEntry } from "../../../core/wire/messages.ts";
+import { Kind, type NameEntry } from "../../../core/wire/generated/messages.ts";
 import {
   firstAfter,
   type LogDraft,

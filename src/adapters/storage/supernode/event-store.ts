@@ -10,7 +10,7 @@
 import { isOperatingFailure, messageOf } from "../../../core/base/errors.ts";
 import { EVENTS_KEPT_MAX } from "../../../core/limits.ts";
 import type { EventStore } from "../../../core/supernode-ports.ts";
-import type { ClusterEvent, EventsRequest } from "../../../core/wire/messages.ts";
+import type { ClusterEvent, EventsRequest } from "../../../core/wire/generated/messages.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { checkIntegrity, needsReplacing, type OnDamage, openReplaceable, setAsideDatabase } from "../sqlite/replaceable.ts";
 import { Database, damaged, SMALL_PAGE_BYTES } from "../sqlite/sqlite.ts";

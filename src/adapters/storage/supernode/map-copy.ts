@@ -8,7 +8,7 @@ import { createHash } from "node:crypto";
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { codecOf, mapCodec } from "../../../core/wire/codec.ts";
-import type { ClusterMap, StoredVote } from "../../../core/wire/messages.ts";
+import type { ClusterMap, StoredVote } from "../../../core/wire/generated/messages.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { fileFailure, systemCode } from "../files/file-failure.ts";
 import { requireClaim } from "../files/held-claims.ts";

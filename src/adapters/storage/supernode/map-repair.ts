@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { isNewerMap } from "../../../core/cluster/map/map.ts";
 import { compareProposals, compareTerms, promisedBy } from "../../../core/cluster/map/votes.ts";
-import type { ClusterMap } from "../../../core/wire/messages.ts";
+import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { fileFailure } from "../files/file-failure.ts";
 import { FINGERPRINT_FILE, wasCopied } from "../files/fingerprint.ts";

@@ -21,7 +21,7 @@ import { storeLevelOf } from "../../../core/cluster/levels/store-level.ts";
 import { NO_VOTE } from "../../../core/cluster/map/votes.ts";
 import type { BackupSource, MapStore } from "../../../core/supernode-ports.ts";
 import { codecOf, mapCodec } from "../../../core/wire/codec.ts";
-import type { ClusterMap, StoredVote } from "../../../core/wire/messages.ts";
+import type { ClusterMap, StoredVote } from "../../../core/wire/generated/messages.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { checkIntegrity } from "../sqlite/replaceable.ts";
 import { Database, damaged, refuseNewerFormat, rowIn, SMALL_PAGE_BYTES, type Statement } from "../sqlite/sqlite.ts";

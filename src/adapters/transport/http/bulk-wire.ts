@@ -4,7 +4,7 @@ import type { ChunkId } from "../../../core/base/ids.ts";
 import { KIB } from "../../../core/limits.ts";
 import type { Receipt, StagedChunk } from "../../../core/ports.ts";
 import { type Codec, codecOf } from "../../../core/wire/codec.ts";
-import type { Stripe } from "../../../core/wire/messages.ts";
+import type { Stripe } from "../../../core/wire/generated/messages.ts";
 
 /** The path of the file that owns the chunk, percent-encoded. */
 export const OWNER_HEADER = "x-qdfs-owner";

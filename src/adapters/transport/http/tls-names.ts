@@ -4,7 +4,7 @@ import { keyFromSeed } from "../../../core/access/keys.ts";
 import type { Token } from "../../../core/access/token.ts";
 import { CONNECT_MS } from "../../../core/limits.ts";
 import type { Runtime } from "../../../core/ports.ts";
-import type { ClusterMap } from "../../../core/wire/messages.ts";
+import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
 import { HttpRequests } from "../http-requests.ts";
 import { findLink } from "../links.ts";
 import { askCertificate } from "./introduction.ts";

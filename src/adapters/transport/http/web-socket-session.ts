@@ -5,7 +5,7 @@
 import { isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
 import { BATCH_BYTES_MAX } from "../../../core/limits.ts";
 import type { Cancel, Credentials, DiskWitness, LamportCounter, Runtime } from "../../../core/ports.ts";
-import type { Hello } from "../../../core/wire/messages.ts";
+import type { Hello } from "../../../core/wire/generated/messages.ts";
 import { httpFailure, UNTRUSTED } from "../http-requests.ts";
 import { findLink, type Link } from "../links.ts";
 import { resolveUrl } from "../peer-addresses.ts";

@@ -1,7 +1,7 @@
 /** Sessions over a MemoryNetwork. They use the same client and server code as over a WebSocket, and the same bytes. */
 import { QdfsError } from "../../../core/base/errors.ts";
 import type { DiskWitness, LamportCounter, Runtime } from "../../../core/ports.ts";
-import type { Hello } from "../../../core/wire/messages.ts";
+import type { Hello } from "../../../core/wire/generated/messages.ts";
 import { SessionPool } from "../session/pool.ts";
 import { ServedSession } from "../session/served-session.ts";
 import type { ServerWire, SessionService, Wire, WireEvents } from "../session/wire.ts";

@@ -1,7 +1,7 @@
 /** Upper bounds for encoded sizes, which decide where a batch ends. Cheap enough to compute for every operation. */
 import { BATCH_BYTES_MAX, INLINE_BYTES_MAX } from "../../../core/limits.ts";
 import { BLOCK_BYTES_MAX, RANGE_REQUEST_BYTES_MAX } from "../../../core/wire/blocks.ts";
-import { type AnswerBody, type Request, type RequestBody, Want } from "../../../core/wire/messages.ts";
+import { type AnswerBody, type Request, type RequestBody, Want } from "../../../core/wire/generated/messages.ts";
 import { storedBytes } from "../../../core/wire/stored-bytes.ts";
 
 /** Tags, lengths, ids, ballots, configurations and so on. */

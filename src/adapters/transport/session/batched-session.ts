@@ -20,7 +20,7 @@ import {
 } from "../../../core/limits.ts";
 import type { Cancel, Session, SessionState } from "../../../core/ports.ts";
 import { errorOf } from "../../../core/wire/failure.ts";
-import type { Answer, AnswerBody, Chosen, Request, RequestBody } from "../../../core/wire/messages.ts";
+import type { Answer, AnswerBody, Chosen, Request, RequestBody } from "../../../core/wire/generated/messages.ts";
 import { requestSizeBytes } from "./batch-size.ts";
 import { SessionConnection, type SessionOptions } from "./connection.ts";
 import { SessionOutbox } from "./outbox.ts";

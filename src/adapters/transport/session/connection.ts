@@ -7,7 +7,7 @@ import { type NodeNumber, nodeName, parseNodeName } from "../../../core/base/ids
 import { CONNECT_MS } from "../../../core/limits.ts";
 import type { Cancel, DiskWitness, LamportCounter, Runtime } from "../../../core/ports.ts";
 import { batchCodec } from "../../../core/wire/codec.ts";
-import type { Answer, Batch, Hello } from "../../../core/wire/messages.ts";
+import type { Answer, Batch, Hello } from "../../../core/wire/generated/messages.ts";
 import type { Wire, WireDialer } from "./wire.ts";
 
 export interface SessionOptions {

@@ -5,7 +5,7 @@
  */
 import { BATCH_BYTES_MAX } from "../../../core/limits.ts";
 import type { Timers } from "../../../core/ports.ts";
-import type { Chosen, Request } from "../../../core/wire/messages.ts";
+import type { Chosen, Request } from "../../../core/wire/generated/messages.ts";
 import type { SessionConnection } from "./connection.ts";
 import type { PendingCall } from "./pending-calls.ts";
 

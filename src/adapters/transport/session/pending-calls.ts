@@ -3,7 +3,7 @@
  * 2^32 calls), so a late answer finds no call.
  */
 import type { QdfsError } from "../../../core/base/errors.ts";
-import type { AnswerBody, Request } from "../../../core/wire/messages.ts";
+import type { AnswerBody, Request } from "../../../core/wire/generated/messages.ts";
 
 export interface PendingCall {
   readonly request: Request;

@@ -14,7 +14,7 @@ import { BATCH_BYTES_MAX, MESSAGE_BYTES_MAX } from "../../../core/limits.ts";
 import type { Caller, Cancel, Runtime } from "../../../core/ports.ts";
 import { batchCodec } from "../../../core/wire/codec.ts";
 import { failureAnswer } from "../../../core/wire/failure.ts";
-import type { Answer, AnswerBody, Batch, Hello, Request } from "../../../core/wire/messages.ts";
+import type { Answer, AnswerBody, Batch, Hello, Request } from "../../../core/wire/generated/messages.ts";
 import { answerSizeBytes, reservedBytes } from "./batch-size.ts";
 import { RequestIds } from "./request-ids.ts";
 import type { ServerWire, SessionService } from "./wire.ts";

@@ -4,7 +4,7 @@
  */
 import type { QdfsError } from "../../../core/base/errors.ts";
 import type { Caller, DiskWitness, LamportCounter, SessionHandler } from "../../../core/ports.ts";
-import type { Hello } from "../../../core/wire/messages.ts";
+import type { Hello } from "../../../core/wire/generated/messages.ts";
 import type { SessionBudget } from "./budget.ts";
 
 /** The client side. */

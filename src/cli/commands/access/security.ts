@@ -2,7 +2,7 @@ import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { andList } from "../../../core/base/text.ts";
-import { SecurityMode } from "../../../core/wire/messages.ts";
+import { SecurityMode } from "../../../core/wire/generated/messages.ts";
 import { OPEN_KEYS_ENDED } from "../../../frontends/iam/keys/open-keys.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { usersOf } from "../../base/user-command.ts";

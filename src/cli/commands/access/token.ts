@@ -5,7 +5,7 @@ import { nodeName } from "../../../core/base/ids.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { requireUnusedName } from "../../../core/cluster/accounts.ts";
 import { nodesAt, parseNodeSelector } from "../../../core/cluster/membership/node-names.ts";
-import type { Account } from "../../../core/wire/messages.ts";
+import type { Account } from "../../../core/wire/generated/messages.ts";
 import type { WantedKey } from "../../../frontends/iam/keys/s3-keys.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { forDataNodes, newToken } from "../../locations/new-token.ts";

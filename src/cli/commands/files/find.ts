@@ -7,7 +7,7 @@ import { shellCommand } from "../../../core/base/shell.ts";
 import { lineOf } from "../../../core/base/table.ts";
 import { parseCount, parseSize } from "../../../core/base/units.ts";
 import { ENTRY_COLUMNS, formatEntryPath } from "../../../core/views/files.ts";
-import type { ListEntry } from "../../../core/wire/messages.ts";
+import type { ListEntry } from "../../../core/wire/generated/messages.ts";
 import { refuseMissing } from "../../../host/sync/existence.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { parseMoment } from "../../flags/at-flag.ts";

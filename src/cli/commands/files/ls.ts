@@ -13,7 +13,7 @@ import { lineOf } from "../../../core/base/table.ts";
 import { formatCount, formatDuration, formatFiles, parseCount } from "../../../core/base/units.ts";
 import { compareUtf8 } from "../../../core/base/utf8-order.ts";
 import { ENTRY_COLUMNS, formatEntryPath } from "../../../core/views/files.ts";
-import type { ListEntry } from "../../../core/wire/messages.ts";
+import type { ListEntry } from "../../../core/wire/generated/messages.ts";
 import { refuseMissing } from "../../../host/sync/existence.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { atFlag, checkMoment } from "../../flags/at-flag.ts";

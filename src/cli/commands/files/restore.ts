@@ -6,7 +6,7 @@ import { ifFound } from "../../../core/base/if-found.ts";
 import { parseDirectoryPath, parseName, parseVersionedPath } from "../../../core/base/path.ts";
 import { isMarker } from "../../../core/base/register-name.ts";
 import { formatCount, formatFiles } from "../../../core/base/units.ts";
-import type { ListEntry, Version } from "../../../core/wire/messages.ts";
+import type { ListEntry, Version } from "../../../core/wire/generated/messages.ts";
 import type { WritePurpose } from "../../../frontends/buckets/rule-guard.ts";
 import { requireRestorable } from "../../../frontends/past/restorable.ts";
 import { author } from "../../../host/local/author.ts";

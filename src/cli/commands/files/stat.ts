@@ -7,7 +7,7 @@ import { parseVersionedPath, typedName } from "../../../core/base/path.ts";
 import { formatCopies, formatCount, formatMany, formatSize, formatTime, isoTime } from "../../../core/base/units.ts";
 import { isSealed } from "../../../core/register/sealed.ts";
 import { formatSafety, formatShards } from "../../../core/views/copies.ts";
-import { Kind, type Version } from "../../../core/wire/messages.ts";
+import { Kind, type Version } from "../../../core/wire/generated/messages.ts";
 import { PERMISSION_BITS } from "../../../host/local/local-source.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { consistencyFlag, parseConsistency } from "../../flags/options.ts";

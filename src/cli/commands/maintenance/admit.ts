@@ -4,7 +4,7 @@ import { Exit } from "../../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../../core/base/ids.ts";
 import { alarmAbout } from "../../../core/cluster/health/alarm.ts";
 import { parseNodeSelector } from "../../../core/cluster/membership/node-names.ts";
-import { LeaveStep, NodeState } from "../../../core/wire/messages.ts";
+import { LeaveStep, NodeState } from "../../../core/wire/generated/messages.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
 

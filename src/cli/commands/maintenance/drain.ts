@@ -6,7 +6,7 @@ import { shellCommand } from "../../../core/base/shell.ts";
 import { withStanding } from "../../../core/cluster/membership/leave.ts";
 import { accountsOf, machineOf } from "../../../core/cluster/membership/machines.ts";
 import { parseNodeSelector } from "../../../core/cluster/membership/node-names.ts";
-import { type ClusterMap, LeaveStep, Standing } from "../../../core/wire/messages.ts";
+import { type ClusterMap, LeaveStep, Standing } from "../../../core/wire/generated/messages.ts";
 import { formatLeavePlan, leaveProgress, leaveRow } from "../../administration/leave.ts";
 import { checkRoom, ignoreSpaceFlag } from "../../administration/room-check.ts";
 import { waitFor } from "../../administration/wait.ts";

@@ -6,7 +6,7 @@ import { formatCopies, formatDuration, formatFiles, formatMany, formatSize } fro
 import { formatQuorum, omitsReplicas, parseQuorumSpec, type QuorumSpec } from "../../../core/cluster/quorum/quorum-spec.ts";
 import { formatQuorumStatus, formatRebalance, quorumRow } from "../../../core/views/cluster.ts";
 import { type QuorumTimes, timesWith } from "../../../core/views/response-times.ts";
-import type { SetQuorumReply } from "../../../core/wire/messages.ts";
+import type { SetQuorumReply } from "../../../core/wire/generated/messages.ts";
 import { newestMap } from "../../administration/newest-map.ts";
 import { checkRoom, ignoreSpaceFlag } from "../../administration/room-check.ts";
 import { type Progress, waitFor } from "../../administration/wait.ts";

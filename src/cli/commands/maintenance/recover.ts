@@ -21,7 +21,7 @@ import { superNodesOn } from "../../../core/cluster/membership/machines.ts";
 import { REPLICAS_DEFAULT } from "../../../core/cluster/quorum/quorum-spec.ts";
 import { isListed } from "../../../core/doctor/launch.ts";
 import { formatOutlook } from "../../../core/views/cluster.ts";
-import type { ClusterMap } from "../../../core/wire/messages.ts";
+import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
 import { warnIfSurvivorsGrow } from "../../administration/room-check.ts";
 import { type Progress, waitFor } from "../../administration/wait.ts";
 import { ClientCommand } from "../../base/base-command.ts";

@@ -11,8 +11,8 @@ import { withStanding } from "../../../core/cluster/membership/leave.ts";
 import { accountsOf, machineOf, nodesOn, superNodesOn } from "../../../core/cluster/membership/machines.ts";
 import { parseNodeSelector } from "../../../core/cluster/membership/node-names.ts";
 import { CLUSTER_START_MS } from "../../../core/limits.ts";
-import type { ClusterMap } from "../../../core/wire/messages.ts";
-import { LeaveStep, Standing } from "../../../core/wire/messages.ts";
+import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
+import { LeaveStep, Standing } from "../../../core/wire/generated/messages.ts";
 import {
   formatLacking,
   formatLeavePlan,

@@ -4,7 +4,7 @@ import { Exit, isOperatingFailure, QdfsError } from "../../../core/base/errors.t
 import { andList } from "../../../core/base/text.ts";
 import { isLeaderless } from "../../../core/cluster/map/supernodes.ts";
 import { machineOf, machinesIn } from "../../../core/cluster/membership/machines.ts";
-import { NodeState } from "../../../core/wire/messages.ts";
+import { NodeState } from "../../../core/wire/generated/messages.ts";
 import { findLocalMachine, findLocalToken } from "../../../host/supervisor/local-machine.ts";
 import { QdfsCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";

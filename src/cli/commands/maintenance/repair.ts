@@ -8,7 +8,7 @@ import { type NodeNumber, nodeName, type Path } from "../../../core/base/ids.ts"
 import { parseFilePath, parseName } from "../../../core/base/path.ts";
 import { isInternalName, isRegisterName } from "../../../core/base/register-name.ts";
 import { formatCount, formatFiles } from "../../../core/base/units.ts";
-import type { ClusterMap } from "../../../core/wire/messages.ts";
+import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { nodesFor } from "../../flags/node-flag.ts";
 import { formatFinding } from "../../output/format-finding.ts";

@@ -22,7 +22,7 @@ import { lastAddressOf } from "../../../core/cluster/membership/replacement.ts";
 import { isListed } from "../../../core/doctor/launch.ts";
 import type { Observations } from "../../../core/doctor/observations.ts";
 import { canFollowNewSuperNode } from "../../../core/doctor/supernodes.ts";
-import type { ClusterMap, Node, StatusReply, VacateReply } from "../../../core/wire/messages.ts";
+import type { ClusterMap, Node, StatusReply, VacateReply } from "../../../core/wire/generated/messages.ts";
 import { formatLoss, formatRebuilt, lackingFields, REPAIR_PROGRESS } from "../../administration/leave.ts";
 import { checkRoom, describeNeededDisks } from "../../administration/room-check.ts";
 import { waitForRebuild } from "../../administration/wait.ts";

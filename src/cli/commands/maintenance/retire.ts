@@ -10,7 +10,7 @@ import { superNodeName } from "../../../core/cluster/map/supernodes.ts";
 import { nodesOn } from "../../../core/cluster/membership/machines.ts";
 import { planRetirement } from "../../../core/cluster/membership/retirement.ts";
 import { isListed } from "../../../core/doctor/launch.ts";
-import { LeaveStep } from "../../../core/wire/messages.ts";
+import { LeaveStep } from "../../../core/wire/generated/messages.ts";
 import { formatLacking, formatLoss, lackingFields, leaveProgress, REPAIR_PROGRESS } from "../../administration/leave.ts";
 import { checkRoom, ignoreSpaceFlag } from "../../administration/room-check.ts";
 import { waitFor, waitForRebuild } from "../../administration/wait.ts";

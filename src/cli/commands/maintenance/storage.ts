@@ -17,7 +17,7 @@ import {
   formatWaitingCopies,
   schemeRow,
 } from "../../../core/views/storage.ts";
-import type { SetStorageReply, SetStorageRequest } from "../../../core/wire/messages.ts";
+import type { SetStorageReply, SetStorageRequest } from "../../../core/wire/generated/messages.ts";
 import { shouldOfferDirectShards } from "../../../frontends/buckets/direct-shards-offer.ts";
 import { newestMap } from "../../administration/newest-map.ts";
 import { checkRoomForStorage } from "../../administration/room-check.ts";

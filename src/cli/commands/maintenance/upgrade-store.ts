@@ -1,7 +1,7 @@
 import { Command, Option } from "clipanion";
 import { Exit } from "../../../core/base/errors.ts";
 import { NO_WAY_BACK, STORE_LEVEL } from "../../../core/cluster/levels/store-level.ts";
-import type { UpgradeStoreReply } from "../../../core/wire/messages.ts";
+import type { UpgradeStoreReply } from "../../../core/wire/generated/messages.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
 

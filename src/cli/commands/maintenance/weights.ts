@@ -2,7 +2,7 @@ import { Command, Option } from "clipanion";
 import { Exit } from "../../../core/base/errors.ts";
 import { nodeName } from "../../../core/base/ids.ts";
 import { formatCount, formatDuration, formatMany, formatSize } from "../../../core/base/units.ts";
-import type { NodeWeight, SetWeightsReply } from "../../../core/wire/messages.ts";
+import type { NodeWeight, SetWeightsReply } from "../../../core/wire/generated/messages.ts";
 import { ignoreSpaceFlag } from "../../administration/room-check.ts";
 import { setWeights } from "../../administration/set-weights.ts";
 import { ClientCommand } from "../../base/base-command.ts";

@@ -3,7 +3,7 @@ import { withOldNames } from "../../../client/old-names.ts";
 import { Exit } from "../../../core/base/errors.ts";
 import { tableLines } from "../../../core/base/table.ts";
 import { formatRebalance, formatUnconfirmed, nodeColumns, nodeNews, nodeRow } from "../../../core/views/cluster.ts";
-import type { StatusReply } from "../../../core/wire/messages.ts";
+import type { StatusReply } from "../../../core/wire/generated/messages.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { watchFlag } from "../../flags/options.ts";
 import { type Moment, show } from "../../output/live.ts";

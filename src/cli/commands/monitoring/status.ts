@@ -25,7 +25,7 @@ import { formatMirrorLine, mirrorRow } from "../../../core/views/mirrors.ts";
 import { formatStorageStatus } from "../../../core/views/storage.ts";
 import { formatSuperNodes, SUPERNODE_COLUMNS, superNodeNews, superNodeRows } from "../../../core/views/supernodes.ts";
 import { formatWorkers, workerRows } from "../../../core/views/workers.ts";
-import type { ClusterMap, StatusReply } from "../../../core/wire/messages.ts";
+import type { ClusterMap, StatusReply } from "../../../core/wire/generated/messages.ts";
 import { askForDiskProblems } from "../../administration/disk-problems.ts";
 import { mirrorsIfAny } from "../../administration/mirrors-if-any.ts";
 import { newestMap } from "../../administration/newest-map.ts";

@@ -12,7 +12,7 @@ import { isLoopback, parseAddresses, parseCount, parseSeconds } from "../../../c
 import { ADAPTIVE_CALM_MS, ADAPTIVE_DWELL_MS } from "../../../core/cluster/quorum/adaptive-quorum.ts";
 import { parseQuorumSpec, QUORUM_DEFAULT, REPLICAS_DEFAULT } from "../../../core/cluster/quorum/quorum-spec.ts";
 import { RECOVERY_TIMEOUT_MS } from "../../../core/limits.ts";
-import { SecurityMode } from "../../../core/wire/messages.ts";
+import { SecurityMode } from "../../../core/wire/generated/messages.ts";
 import { secretOfFlag } from "../../../host/local/small-file.ts";
 import { PARENT_ENV, SECRET_ENV } from "../../../host/supervisor/child-protocol.ts";
 import { ownNodeFilter } from "../../../host/supervisor/up-directory.ts";

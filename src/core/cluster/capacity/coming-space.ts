@@ -5,7 +5,7 @@ import type { NodeNumber } from "../../base/ids.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { formatDuration } from "../../base/units.ts";
 import { FREE_BYTES_MIN } from "../../limits.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
+import type { ClusterMap } from "../../wire/generated/messages.ts";
 import { isReplica } from "../map/map.ts";
 import { type DiskUsage, ENCODING_HEADROOM, spareBytes } from "./headroom.ts";
 import { type Code, formatCode } from "./storage.ts";

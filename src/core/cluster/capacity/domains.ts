@@ -5,7 +5,7 @@
  * are N, else disks. A stripe must survive the same, so no domain holds more than m/(W-1) of its shards. Copies also survive one
  * of two zones or hosts. So of several zones or hosts, none holds more than m shards.
  */
-import { type ClusterMap, type Node, Standing } from "../../wire/messages.ts";
+import { type ClusterMap, type Node, Standing } from "../../wire/generated/messages.ts";
 import { hostOf } from "../map/placement.ts";
 import { placeable, standingOf } from "../map/standing.ts";
 import { ADAPTIVE_COPIES_MIN } from "../quorum/adaptive-quorum.ts";

@@ -7,7 +7,7 @@
  * shard.
  */
 import type { NodeNumber } from "../../base/ids.ts";
-import { type ClusterMap, type Node, NodeState, Standing } from "../../wire/messages.ts";
+import { type ClusterMap, type Node, NodeState, Standing } from "../../wire/generated/messages.ts";
 import { NO_HOLDER } from "../../wire/stripe.ts";
 import { standingOf } from "../map/standing.ts";
 import { type Domain, domainOf, promisedCopies, type ShardLimits, shardLimits } from "./domains.ts";

@@ -1,7 +1,7 @@
 /** Reads from a map which content is stored inline, with its head, instead of in chunks. Pure. */
 
 import { DATA_SHARDS_MIN, LARGE_INLINE_BYTES_MAX } from "../../limits.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
+import type { ClusterMap } from "../../wire/generated/messages.ts";
 import { hasFeature } from "../levels/features.ts";
 import { codedBytesMin } from "./storage.ts";
 

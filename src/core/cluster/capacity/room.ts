@@ -8,7 +8,7 @@ import { sumBy } from "../../base/arithmetic.ts";
 import { groupBy } from "../../base/group-by.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { formatSize } from "../../base/units.ts";
-import { type ClusterMap, NodeState, type NodeStatus, Standing } from "../../wire/messages.ts";
+import { type ClusterMap, NodeState, type NodeStatus, Standing } from "../../wire/generated/messages.ts";
 import { NO_ADDRESS } from "../map/map.ts";
 import { replicasFor } from "../map/placement.ts";
 import { type Move, movesOf, withChangesEnded } from "../map/rebalance-plan.ts";

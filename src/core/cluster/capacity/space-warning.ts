@@ -1,6 +1,6 @@
 /** When `status`, `doctor` and the events warn that a disk has little space left. */
 import { FREE_BYTES_MIN, LOW_SPACE_BYTES } from "../../limits.ts";
-import type { Policy } from "../../wire/messages.ts";
+import type { Policy } from "../../wire/generated/messages.ts";
 
 interface DiskUse {
   readonly usedBytes: number;

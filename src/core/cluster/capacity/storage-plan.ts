@@ -3,7 +3,7 @@
 import { QdfsError } from "../../base/errors.ts";
 import { formatMany } from "../../base/units.ts";
 import { DATA_SHARDS_MAX, PARITY_SHARDS_MAX } from "../../limits.ts";
-import type { ClusterMap, SetStorageRequest, StorageScheme } from "../../wire/messages.ts";
+import type { ClusterMap, SetStorageRequest, StorageScheme } from "../../wire/generated/messages.ts";
 import { isCode } from "../../wire/stripe.ts";
 import { withFeature } from "../levels/store-level.ts";
 import { ADDING_GUIDE } from "./adding-guide.ts";

@@ -6,7 +6,7 @@
 import type { NodeNumber } from "../../base/ids.ts";
 import { formatMany, formatSize } from "../../base/units.ts";
 import { KIB, LOW_SPACE_BYTES } from "../../limits.ts";
-import type { ClusterMap, Policy, StorageStatus, Stripe } from "../../wire/messages.ts";
+import type { ClusterMap, Policy, StorageStatus, Stripe } from "../../wire/generated/messages.ts";
 import { NO_HOLDER } from "../../wire/stripe.ts";
 
 export type Code = Pick<Stripe, "k" | "m">;

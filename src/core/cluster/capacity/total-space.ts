@@ -2,7 +2,7 @@
 import { sumBy } from "../../base/arithmetic.ts";
 import { groupBy } from "../../base/group-by.ts";
 import { FREE_BYTES_MIN } from "../../limits.ts";
-import type { NodeStatus } from "../../wire/messages.ts";
+import type { NodeStatus } from "../../wire/generated/messages.ts";
 
 export type SpaceReport = Pick<NodeStatus, "node" | "usedBytes" | "freeBytes" | "capacityBytes" | "fileSystem">;
 

@@ -7,7 +7,7 @@
  * whether the latest change of the placement was `requested`.
  */
 import type { NodeNumber } from "../../base/ids.ts";
-import { type ClusterMap, type ReplicaSet, Standing, type Stripe } from "../../wire/messages.ts";
+import { type ClusterMap, type ReplicaSet, Standing, type Stripe } from "../../wire/generated/messages.ts";
 import { configurationOf } from "../map/map.ts";
 import { standingOf } from "../map/standing.ts";
 import { ADAPTIVE } from "../quorum/quorum-spec.ts";

@@ -9,7 +9,7 @@
 import { sum } from "../../base/arithmetic.ts";
 import type { NodeNumber } from "../../base/ids.ts";
 import { FREE_BYTES_MIN, PARTITIONS } from "../../limits.ts";
-import { type ClusterMap, type Node, NodeState } from "../../wire/messages.ts";
+import { type ClusterMap, type Node, NodeState } from "../../wire/generated/messages.ts";
 import { replicasFor } from "../map/placement.ts";
 import { placeable } from "../map/standing.ts";
 import { withHolders } from "./holders.ts";

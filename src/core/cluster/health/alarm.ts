@@ -3,7 +3,7 @@
  * and the log treat all kinds alike; `src/core/doctor/storage.ts` says how to fix each. Pure.
  */
 import type { NodeNumber } from "../../base/ids.ts";
-import type { Alarm, StatusReply } from "../../wire/messages.ts";
+import type { Alarm, StatusReply } from "../../wire/generated/messages.ts";
 
 export const ALARM_KINDS = {
   /** Raised by DataNodes. */

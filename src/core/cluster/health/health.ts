@@ -10,7 +10,7 @@ import {
   type NodeHealth,
   NodeState,
   type StatusReply,
-} from "../../wire/messages.ts";
+} from "../../wire/generated/messages.ts";
 import { replicasOf } from "../map/map.ts";
 import { alarmAbout } from "./alarm.ts";
 

@@ -1,5 +1,5 @@
 /** A volume can refuse new files while it reports free space. A DataNode reports that with the alarm `disk-full`. */
-import type { Alarm } from "../../wire/messages.ts";
+import type { Alarm } from "../../wire/generated/messages.ts";
 
 export const REFUSED_FILES = "the volume refuses new files although it reports free space";
 export const REFUSED_FILES_ADVICE =

@@ -1,4 +1,4 @@
-import { NodeState } from "../../wire/messages.ts";
+import { NodeState } from "../../wire/generated/messages.ts";
 
 /** What people call the states of a DataNode. */
 export const STATE_NAMES: Readonly<Record<NodeState, string>> = {

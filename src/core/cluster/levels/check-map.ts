@@ -4,7 +4,7 @@ import type { DetailsOf } from "../../base/error-details.ts";
 import { QdfsError } from "../../base/errors.ts";
 import { VERSION } from "../../base/version.ts";
 import { CHUNK_BYTES_MAX, INLINE_BYTES_MAX, PARTITIONS, REPLICAS_MAX } from "../../limits.ts";
-import type { ClusterMap, Configuration, Policy, ReplicaSet } from "../../wire/messages.ts";
+import type { ClusterMap, Configuration, Policy, ReplicaSet } from "../../wire/generated/messages.ts";
 import { isCode } from "../../wire/stripe.ts";
 import { FORMAT_LEVEL, formatTooOld, levelOf } from "./format-level.ts";
 

@@ -7,7 +7,7 @@
  * use the store level, which rises when a feature is first used. From level 6 on, only an administrator's command raises it,
  * and `requireFeature` and `withFeature` refuse with the name of that command. The levels of released features must never change.
  */
-import type { ClusterMap } from "../../wire/messages.ts";
+import type { ClusterMap } from "../../wire/generated/messages.ts";
 
 /** The fields of the cluster map that hold a level. */
 type Scale = "format" | "storeLevel";

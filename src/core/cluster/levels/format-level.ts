@@ -4,7 +4,7 @@
  * level rises only when every member can write the next one, and never falls. Pure.
  */
 
-import { type ClusterMap, type Node, Standing } from "../../wire/messages.ts";
+import { type ClusterMap, type Node, Standing } from "../../wire/generated/messages.ts";
 import { renumbered } from "../map/rebalance-plan.ts";
 import { standingOf } from "../map/standing.ts";
 import { highestLevel } from "./features.ts";

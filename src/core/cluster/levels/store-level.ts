@@ -10,8 +10,8 @@
 import { QdfsError } from "../../base/errors.ts";
 import { nodeName } from "../../base/ids.ts";
 import { andList } from "../../base/text.ts";
-import type { StatusReply, SuperNodeMember } from "../../wire/messages.ts";
-import { type ClusterMap, type Node, Standing } from "../../wire/messages.ts";
+import type { StatusReply, SuperNodeMember } from "../../wire/generated/messages.ts";
+import { type ClusterMap, type Node, Standing } from "../../wire/generated/messages.ts";
 import { renumbered } from "../map/rebalance-plan.ts";
 import { standingOf } from "../map/standing.ts";
 import { superNodeName } from "../map/supernodes.ts";

@@ -5,7 +5,7 @@
 
 import { groupBy } from "../../base/group-by.ts";
 import type { NodeNumber } from "../../base/ids.ts";
-import type { ClusterMap, HeardDisk } from "../../wire/messages.ts";
+import type { ClusterMap, HeardDisk } from "../../wire/generated/messages.ts";
 import { validateLineage } from "./lineage.ts";
 import { areForked, gapIn } from "./votes.ts";
 

@@ -51,7 +51,7 @@
  * If `since` were renumbered, too, each replica that ever joined would drop the very data that it is counted for.
  */
 import { assert } from "../../base/errors.ts";
-import type { ClusterMap, Configuration, ReplicaSet } from "../../wire/messages.ts";
+import type { ClusterMap, Configuration, ReplicaSet } from "../../wire/generated/messages.ts";
 
 /** Configuration numbers per generation; 2^16 generations share the 32 bits. */
 const CONFIGURATIONS_OF_GENERATION = 2 ** 16;

@@ -12,7 +12,7 @@
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import type { NodeWrites } from "../../datanode-ports.ts";
 import type { HeardCommits } from "../../supernode-ports.ts";
-import type { ClusterMap, Run } from "../../wire/messages.ts";
+import type { ClusterMap, Run } from "../../wire/generated/messages.ts";
 import { NO_ADDRESS, nodeOf } from "./map.ts";
 
 /** Enough for a DataNode that was away while another one restarted often. The list is sent with every session. */

@@ -1,5 +1,5 @@
 /** A DataNode's penalty according to the cluster map: 0 means none, higher is worse. */
-import { type Node, NodeState } from "../../wire/messages.ts";
+import { type Node, NodeState } from "../../wire/generated/messages.ts";
 
 /** The penalty of a node with a full disk, so that writes go to another replica if one can coordinate. */
 export const FULL_RANK = 2;

@@ -4,7 +4,7 @@ import type { ChunkId } from "../../base/ids.ts";
 import { type NodeNumber, nodeName, type Path } from "../../base/ids.ts";
 import { fileOf } from "../../base/register-name.ts";
 import { xxHash32 } from "../../base/xxhash.ts";
-import { type ClusterMap, type Configuration, type Node, NodeState } from "../../wire/messages.ts";
+import { type ClusterMap, type Configuration, type Node, NodeState } from "../../wire/generated/messages.ts";
 
 /** The part of a map that decides the number of partitions. This number never changes in the life of a cluster. */
 export type PartitionedMap = Pick<ClusterMap, "partitions">;

@@ -16,7 +16,7 @@
  * So a change to a larger R (write-optimized) is cheap. The opposite change is expensive: if R shrinks or W grows, the
  * new R may miss a value that the old W chose. So every file is first settled and copied to the new W.
  */
-import type { ReplicaSet } from "../../wire/messages.ts";
+import type { ReplicaSet } from "../../wire/generated/messages.ts";
 
 export function mustCopy(from: ReplicaSet, to: ReplicaSet): boolean {
   const left = from.nodes.filter((node) => !to.nodes.includes(node)).length;

@@ -1,5 +1,5 @@
 /** Whether a change of replicas has to read the copies that stay before it gives up others (P65). Pure. */
-import { type ClusterMap, type Configuration, Standing } from "../../wire/messages.ts";
+import { type ClusterMap, type Configuration, Standing } from "../../wire/generated/messages.ts";
 import { nodeOf } from "./map.ts";
 import { isRebuild } from "./rebuild.ts";
 import { standingOf } from "./standing.ts";

@@ -18,7 +18,7 @@
 import { assert } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { PARTITIONS } from "../../limits.ts";
-import type { Configuration } from "../../wire/messages.ts";
+import type { Configuration } from "../../wire/generated/messages.ts";
 
 /** The facts about a node that placement uses. */
 export interface PlacementNode {

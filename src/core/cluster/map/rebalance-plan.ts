@@ -5,7 +5,7 @@
  */
 import { assert } from "../../base/errors.ts";
 import type { NodeNumber } from "../../base/ids.ts";
-import { type ClusterMap, type Configuration, type Node, NodeState, type ReplicaSet } from "../../wire/messages.ts";
+import { type ClusterMap, type Configuration, type Node, NodeState, type ReplicaSet } from "../../wire/generated/messages.ts";
 import { isReplica, joinedWith } from "./map.ts";
 import { countHosts, type PlacementNode, replicasFor } from "./placement.ts";
 import { deadOf, isGone, placeable, survivorsOf } from "./standing.ts";

@@ -1,5 +1,5 @@
 /** A rebuild is a migration that restores missing copies. Every other migration is a rebalancing, which is not urgent. */
-import { type ClusterMap, type Configuration, type Node, NodeState, Standing } from "../../wire/messages.ts";
+import { type ClusterMap, type Configuration, type Node, NodeState, Standing } from "../../wire/generated/messages.ts";
 import { nodeOf } from "./map.ts";
 import { isGone, standingOf } from "./standing.ts";
 

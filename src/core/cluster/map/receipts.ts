@@ -1,7 +1,7 @@
 /** Checks which DataNode has stored a chunk. */
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
+import type { ClusterMap } from "../../wire/generated/messages.ts";
 
 /**
  * Refuses a receipt from the disk of another member. An outdated IP address can belong to that member by now, and its copy must

@@ -1,5 +1,5 @@
 /** The distinct replica sets of a map: few, though there are a thousand partitions. Use them to check all partitions. */
-import type { ClusterMap, ReplicaSet } from "../../wire/messages.ts";
+import type { ClusterMap, ReplicaSet } from "../../wire/generated/messages.ts";
 
 const distinct = new WeakMap<ClusterMap, readonly ReplicaSet[]>();
 

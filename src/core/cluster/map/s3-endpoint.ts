@@ -1,6 +1,6 @@
 /** Chooses the S3 gateway for a presigned link, and the URL under which it is reached. Pure. */
 import { formatAddress, isLoopback } from "../../base/units.ts";
-import type { S3Endpoint } from "../../wire/messages.ts";
+import type { S3Endpoint } from "../../wire/generated/messages.ts";
 import { candidatesFor, isLocalOnly, isWildcard } from "./hosts.ts";
 
 /** Prefers a gateway with a public URL, then one that other machines can reach, and then the latest report. */

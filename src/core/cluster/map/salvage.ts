@@ -1,7 +1,7 @@
 /** The advice for a cluster in which some partitions have no replica left. No command can repair that. */
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { andList } from "../../base/text.ts";
-import { type ClusterMap, NodeState } from "../../wire/messages.ts";
+import { type ClusterMap, NodeState } from "../../wire/generated/messages.ts";
 
 export const SALVAGE_RUNBOOK = '"Salvage a cluster" in docs/operations/runbooks.md';
 export const IF_DATA_IS_LOST = `If all disks of some data are permanently lost, see ${SALVAGE_RUNBOOK}`;

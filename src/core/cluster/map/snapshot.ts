@@ -11,8 +11,8 @@ import { QdfsError } from "../../base/errors.ts";
 import { nodeName, type Path } from "../../base/ids.ts";
 import { formatMany } from "../../base/units.ts";
 import { DATE_MS_MAX } from "../../limits.ts";
-import type { Ballot, ClusterMap, Configuration, JoinRequest, Node, ReplicaSet } from "../../wire/messages.ts";
-import { NodeState } from "../../wire/messages.ts";
+import type { Ballot, ClusterMap, Configuration, JoinRequest, Node, ReplicaSet } from "../../wire/generated/messages.ts";
+import { NodeState } from "../../wire/generated/messages.ts";
 import { firstConfigurationOf, nextUnusedGeneration, openGeneration } from "./generation.ts";
 import { configurationOf, partitionOf } from "./map.ts";
 

@@ -5,7 +5,7 @@
  */
 import { type DetailsOf, detailsOf } from "../../base/error-details.ts";
 import { codeOf, QdfsError } from "../../base/errors.ts";
-import type { ClusterMap } from "../../wire/messages.ts";
+import type { ClusterMap } from "../../wire/generated/messages.ts";
 
 /** `map`: the map of the server that refuses. `behind`: this server has the older map. */
 export function staleError(why: string, map: ClusterMap, behind: boolean): QdfsError {

@@ -4,7 +4,7 @@
  * replica set if some of its replicas are permanently dead (P18).
  */
 import type { NodeNumber } from "../../base/ids.ts";
-import { type ClusterMap, type Node, type ReplicaSet, Standing } from "../../wire/messages.ts";
+import { type ClusterMap, type Node, type ReplicaSet, Standing } from "../../wire/generated/messages.ts";
 
 export function standingOf({ standing }: Node): Standing {
   return standing ?? Standing.MEMBER;

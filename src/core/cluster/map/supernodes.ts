@@ -2,7 +2,7 @@
  * The SuperNodes of a cluster, as its map has them. Each *member* can list. One of them *leads*: it alone changes the map. The
  * *voters* choose each map by a majority (votes.ts). Their number is odd, so of two or four members one only lists. Pure.
  */
-import type { ClusterMap, StatusReply, SuperNodeMember } from "../../wire/messages.ts";
+import type { ClusterMap, StatusReply, SuperNodeMember } from "../../wire/generated/messages.ts";
 
 export const SUPERNODES_MAX = 5;
 /** The SuperNode that founds a cluster, or recovers it. */

@@ -1,6 +1,6 @@
 /** Which DataNodes are up, according to the map. Pure. */
 import type { NodeNumber } from "../../base/ids.ts";
-import { type ClusterMap, NodeState } from "../../wire/messages.ts";
+import { type ClusterMap, NodeState } from "../../wire/generated/messages.ts";
 
 /** Nodes that are up and not held back. */
 export function steadyIn({ nodes }: ClusterMap): ReadonlySet<NodeNumber> {

@@ -8,7 +8,7 @@
  * leader proposes other voters only when a map of its own term is in force. So a base with older voters leads to a voter with a
  * later map, and is not the base after all.
  */
-import type { ClusterMap, StoredVote, Term } from "../../wire/messages.ts";
+import type { ClusterMap, StoredVote, Term } from "../../wire/generated/messages.ts";
 import { type LineageError, validateLineage } from "./lineage.ts";
 import { areOfTwoRestores } from "./snapshot.ts";
 import { votersOf } from "./supernodes.ts";

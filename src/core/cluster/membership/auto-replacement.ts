@@ -1,6 +1,6 @@
 /** Whether the cluster may re-create the copies of a DataNode that is down, without an operator's command. Pure. */
 import { formatCopies, formatMany } from "../../base/units.ts";
-import { type ClusterMap, type Node, NodeState } from "../../wire/messages.ts";
+import { type ClusterMap, type Node, NodeState } from "../../wire/generated/messages.ts";
 import { countHosts, hostOf } from "../map/placement.ts";
 import { placeable } from "../map/standing.ts";
 

@@ -1,5 +1,5 @@
 /** A DataNode that is down loses its address when another one joins from there. */
-import { type ClusterMap, type Node, Standing } from "../../wire/messages.ts";
+import { type ClusterMap, type Node, Standing } from "../../wire/generated/messages.ts";
 import { NO_ADDRESS } from "../map/map.ts";
 import { standingOf } from "../map/standing.ts";
 

@@ -9,7 +9,7 @@ import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { andList } from "../../base/text.ts";
 import { formatCopies, formatMany } from "../../base/units.ts";
-import { type ClusterMap, LeaveStep, type Node, NodeState, Standing } from "../../wire/messages.ts";
+import { type ClusterMap, LeaveStep, type Node, NodeState, Standing } from "../../wire/generated/messages.ts";
 import { withoutAccount } from "../accounts.ts";
 import { requireCodeFits } from "../capacity/storage-plan.ts";
 import { isReplica } from "../map/map.ts";

@@ -1,5 +1,5 @@
 /** The machines of `qdfs server`, as the cluster map shows them: their servers and their accounts. Pure. */
-import { type Account, type ClusterMap, type Node, Standing } from "../../wire/messages.ts";
+import { type Account, type ClusterMap, type Node, Standing } from "../../wire/generated/messages.ts";
 import { hostOf } from "../map/hosts.ts";
 import { NO_ADDRESS } from "../map/map.ts";
 import { standingOf } from "../map/standing.ts";

@@ -3,7 +3,7 @@ import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, parseNodeName } from "../../base/ids.ts";
 import { andList } from "../../base/text.ts";
 import { isAddress, parseAddress } from "../../base/units.ts";
-import type { ClusterMap, Node } from "../../wire/messages.ts";
+import type { ClusterMap, Node } from "../../wire/generated/messages.ts";
 import { NO_ADDRESS } from "../map/map.ts";
 import { lastAddressOf } from "./replacement.ts";
 

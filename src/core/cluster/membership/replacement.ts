@@ -14,7 +14,7 @@ import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { andList } from "../../base/text.ts";
 import { formatMany } from "../../base/units.ts";
-import { type ClusterMap, LeaveStep, type Node, NodeState, Standing } from "../../wire/messages.ts";
+import { type ClusterMap, LeaveStep, type Node, NodeState, Standing } from "../../wire/generated/messages.ts";
 import { withFeature } from "../levels/store-level.ts";
 import { NO_ADDRESS } from "../map/map.ts";
 import { SALVAGE_RUNBOOK } from "../map/salvage.ts";

@@ -5,7 +5,7 @@ import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { andList } from "../../base/text.ts";
 import { formatCopies, formatMany } from "../../base/units.ts";
-import { type ClusterMap, LeaveStep, NodeState, Standing } from "../../wire/messages.ts";
+import { type ClusterMap, LeaveStep, NodeState, Standing } from "../../wire/generated/messages.ts";
 import { salvageAdvice } from "../map/salvage.ts";
 import { deadOf, placeable } from "../map/standing.ts";
 import { hasSeveral, superNodesOf } from "../map/supernodes.ts";

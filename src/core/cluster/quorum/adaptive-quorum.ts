@@ -24,7 +24,7 @@
  */
 import type { NodeNumber } from "../../base/ids.ts";
 
-import type { PeerTimes } from "../../wire/messages.ts";
+import type { PeerTimes } from "../../wire/generated/messages.ts";
 import { majority } from "./quorum-spec.ts";
 
 /** Time between two moves or attempts. A move settles and copies every file, so it needs time to pay off. */

@@ -2,7 +2,7 @@
  * Which quorums the partitions use, compared with the map's policy, which is what all of them should use. During a
  * change, some partitions have the old quorum, some the new one, and some need both (P10). Pure.
  */
-import type { ClusterMap, Policy, QuorumShare, ReplicaSet } from "../../wire/messages.ts";
+import type { ClusterMap, Policy, QuorumShare, ReplicaSet } from "../../wire/generated/messages.ts";
 
 const has = ({ n, w, r }: Policy, set: ReplicaSet): boolean => set.nodes.length === n && set.w === w && set.r === r;
 

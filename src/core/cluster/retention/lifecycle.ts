@@ -4,7 +4,7 @@
  */
 import type { Path } from "../../base/ids.ts";
 import { DAY_MS } from "../../base/units.ts";
-import type { Version } from "../../wire/messages.ts";
+import type { Version } from "../../wire/generated/messages.ts";
 
 export { DAY_MS };
 

@@ -3,7 +3,7 @@
  * so it changes without a new version. Only buckets with versioning have locks. A lock is checked when a version is discarded,
  * when a lock changes, and before a head drops a version, because somebody may have replaced the settings of the bucket. Pure.
  */
-import type { Version } from "../../wire/messages.ts";
+import type { Version } from "../../wire/generated/messages.ts";
 
 /** The headers with which S3 clients set and see a lock. */
 export const LOCK = {

@@ -3,7 +3,7 @@
  * DataNodes treat the bucket as if it had versioning, although S3 clients do not see that. The lifecycle collector discards
  * the versions whose time is over (P61). All times are cluster times (P59). Pure.
  */
-import type { Version } from "../../wire/messages.ts";
+import type { Version } from "../../wire/generated/messages.ts";
 import type { Periods } from "./versioning.ts";
 
 export interface Keep {

@@ -5,7 +5,7 @@
 
 import { formatDuration } from "../../base/units.ts";
 import { ORPHAN_AGE_DEFAULT_MS, TOMBSTONE_GRACE_DEFAULT_MS } from "../../limits.ts";
-import type { Policy } from "../../wire/messages.ts";
+import type { Policy } from "../../wire/generated/messages.ts";
 
 /** With automatic purging, a running put says this often that it still needs its chunks (P60). */
 export const PUT_KEEP_ALIVE_MS = 10_000;

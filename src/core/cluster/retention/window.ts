@@ -2,7 +2,7 @@
  * The window of a bucket with `--keep`: the times for which its past is exact. At each of them, a key had its last version that
  * is dated then or earlier, and that version is still stored. All times are cluster times (P59). Pure.
  */
-import type { ClockSteps, TimeSpan } from "../../wire/messages.ts";
+import type { ClockSteps, TimeSpan } from "../../wire/generated/messages.ts";
 import type { Keep } from "./mirror-keep.ts";
 
 /** A window starts this much after the time up to which the collector may discard, or a tenth of its length if that is less. */

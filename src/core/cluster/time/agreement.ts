@@ -4,7 +4,7 @@ import { majorityOf } from "../../base/arithmetic.ts";
 import { groupBy } from "../../base/group-by.ts";
 import { nodeName } from "../../base/ids.ts";
 import { CLOCK_AGREEMENT_MS, CLOCK_OFF_MS_MAX } from "../../limits.ts";
-import { type ClockReport, ClockState, type ClusterMap, type Node } from "../../wire/messages.ts";
+import { type ClockReport, ClockState, type ClusterMap, type Node } from "../../wire/generated/messages.ts";
 import { isGone } from "../map/standing.ts";
 
 /** With this many machines, a majority can outvote a wrong clock. */

@@ -13,7 +13,13 @@ import type { NodeNumber } from "../../base/ids.ts";
 import { DAY_MS } from "../../base/units.ts";
 import { CLOCK_CHECK_MS, CLOCK_JUMP_MS_MAX, CLOCK_OFF_MS_MAX } from "../../limits.ts";
 import type { Clock } from "../../ports.ts";
-import { type ClockReport, ClockState, type ClockSteps, type Configuration, type Version } from "../../wire/messages.ts";
+import {
+  type ClockReport,
+  ClockState,
+  type ClockSteps,
+  type Configuration,
+  type Version,
+} from "../../wire/generated/messages.ts";
 import { retainedUntilMs } from "../retention/locks.ts";
 import { agreedTimeMs, isPossibleTime, middleOf, VOTING_MACHINES_MIN } from "./agreement.ts";
 import { elapsedClock, type RunningTime, runningFrom } from "./running-time.ts";

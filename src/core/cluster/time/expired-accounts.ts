@@ -1,5 +1,5 @@
 /** An expired token or S3 key is marked in the map, so that it stays expired when the clock is set back (P59). Pure. */
-import type { Account, ClusterMap } from "../../wire/messages.ts";
+import type { Account, ClusterMap } from "../../wire/generated/messages.ts";
 import { hasVote } from "./agreement.ts";
 
 /** A time before all that a clock can show. */

@@ -4,7 +4,7 @@
  * keeps data. Pure.
  */
 import { CLOCK_AGREEMENT_MS } from "../../limits.ts";
-import type { ClockSteps, TimeSpan } from "../../wire/messages.ts";
+import type { ClockSteps, TimeSpan } from "../../wire/generated/messages.ts";
 
 export const NO_STEPS: ClockSteps = { jumps: [], setbacks: [], runs: [] };
 

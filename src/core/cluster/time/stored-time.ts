@@ -1,6 +1,6 @@
 /** What a DataNode's disk remembers of the time, in a form that version 0.4.0 can use, too (P59). Pure. */
 import * as v from "valibot";
-import type { ClockSteps } from "../../wire/messages.ts";
+import type { ClockSteps } from "../../wire/generated/messages.ts";
 import { NO_STEPS, STEPS_MAX } from "./steps.ts";
 
 export interface StoredTime {

@@ -2,7 +2,7 @@
 import { asReceived } from "../as-received.ts";
 import { type DirectWriter } from "../direct-writer.ts";
 import { interned, type MessageType } from "../interned.ts";
-import { type MessageName, type Messages } from "../messages.ts";
+import { type MessageName, type Messages } from "./messages.ts";
 import { MayBeInPieces, NO_BYTES, type StrictReader } from "../strict-reader.ts";
 
 // The types of messages.ts come from the same definitions as these functions.

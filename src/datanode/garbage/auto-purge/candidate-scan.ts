@@ -13,7 +13,7 @@ import { compareUtf8 } from "../../../core/base/utf8-order.ts";
 import { replicasOf } from "../../../core/cluster/map/map.ts";
 import { CONTROL_CALL_MS, MIB, SHARDS_ASKED_MAX } from "../../../core/limits.ts";
 import { roleIn } from "../../../core/register/holdings.ts";
-import type { Configuration, Replaced, ReplacedPage } from "../../../core/wire/messages.ts";
+import type { Configuration, Replaced, ReplacedPage } from "../../../core/wire/generated/messages.ts";
 import { chunkOfShard } from "../../../core/wire/stripe.ts";
 import type { Worker } from "../../../core/workers/worker.ts";
 import { chunkPages, pathPages, shardPages } from "../../replica/store-pages.ts";

@@ -6,7 +6,7 @@ import { isInline } from "../../../core/register/head.ts";
 import { historyBytes } from "../../../core/register/history-room.ts";
 import { versionsOf } from "../../../core/register/holdings.ts";
 import { readableHead } from "../../../core/wire/codec.ts";
-import type { Accept, Version } from "../../../core/wire/messages.ts";
+import type { Accept, Version } from "../../../core/wire/generated/messages.ts";
 import type { AutoPurgeParts } from "./shortage.ts";
 import { WriteCredit } from "./write-credit.ts";
 

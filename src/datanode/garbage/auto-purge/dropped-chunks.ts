@@ -13,7 +13,7 @@ import { S3_SILENT_MS } from "../../../core/limits.ts";
 import { lastNumber } from "../../../core/register/archived.ts";
 import { versionsOf } from "../../../core/register/holdings.ts";
 import { partsOfId } from "../../../core/wire/extents.ts";
-import type { Head } from "../../../core/wire/messages.ts";
+import type { Head } from "../../../core/wire/generated/messages.ts";
 import { TimeSlice } from "../../../core/workers/time-slice.ts";
 import type { Worker } from "../../../core/workers/worker.ts";
 import { findRow } from "../../chunks/chunk-owners.ts";

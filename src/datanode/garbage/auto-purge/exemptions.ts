@@ -9,7 +9,7 @@ import { isKept, type Periods } from "../../../core/cluster/retention/versioning
 import { SETTINGS_KNOWN_MS } from "../../../core/limits.ts";
 import { newestArchived } from "../../../core/register/archived.ts";
 import { isLive } from "../../../core/register/head.ts";
-import type { Head, Version } from "../../../core/wire/messages.ts";
+import type { Head, Version } from "../../../core/wire/generated/messages.ts";
 import { bucketOf } from "../../coordinator/bucket-settings.ts";
 import type { ChunkCollectorParts } from "../chunks/chunk-collector.ts";
 

@@ -15,7 +15,7 @@ import { historyBytes } from "../../../core/register/history-room.ts";
 import { namedIn, roleForChunk, versionsOf } from "../../../core/register/holdings.ts";
 import { readableHead } from "../../../core/wire/codec.ts";
 import { chunkCountOf, chunksOf } from "../../../core/wire/extents.ts";
-import type { Head, OldVersion, Version } from "../../../core/wire/messages.ts";
+import type { Head, OldVersion, Version } from "../../../core/wire/generated/messages.ts";
 import type { OwnedChunk } from "../../../core/wire/owned-chunk.ts";
 import { chunkOfShard } from "../../../core/wire/stripe.ts";
 import type { Worker } from "../../../core/workers/worker.ts";

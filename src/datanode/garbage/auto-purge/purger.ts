@@ -3,7 +3,7 @@ import { inParallel } from "../../../core/base/concurrency/parallel.ts";
 import { assert, ignoreFailure } from "../../../core/base/errors.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../../core/cluster/map/map.ts";
 import { CONTROL_CALL_MS, QUORUM_TIMEOUT_MS } from "../../../core/limits.ts";
-import type { Reclaimed } from "../../../core/wire/messages.ts";
+import type { Reclaimed } from "../../../core/wire/generated/messages.ts";
 import type { Worker } from "../../../core/workers/worker.ts";
 import { FILES_AT_ONCE } from "../chunks/file-window.ts";
 import { BATCH_MAX } from "./batch-choice.ts";

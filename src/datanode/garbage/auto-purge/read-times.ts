@@ -2,7 +2,7 @@
 import type { Path } from "../../../core/base/ids.ts";
 import { xxHash32 } from "../../../core/base/xxhash.ts";
 import type { Clock } from "../../../core/ports.ts";
-import type { ClusterMap } from "../../../core/wire/messages.ts";
+import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
 
 /** Files share the slots of a hash table. So a time can be too late, but is never too early. */
 const SLOTS = 65_536;

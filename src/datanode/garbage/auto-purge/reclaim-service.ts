@@ -8,7 +8,7 @@ import { orphanAgeMs } from "../../../core/cluster/retention/retention.ts";
 import { CONTROL_CALL_MS, MIB, QUORUM_TIMEOUT_MS } from "../../../core/limits.ts";
 import { historyBytes } from "../../../core/register/history-room.ts";
 import { confirmsOf } from "../../../core/register/holdings.ts";
-import type { Head, OldVersion, Reclaim, Reclaimed, Version } from "../../../core/wire/messages.ts";
+import type { Head, OldVersion, Reclaim, Reclaimed, Version } from "../../../core/wire/generated/messages.ts";
 import { TimeSlice } from "../../../core/workers/time-slice.ts";
 import { downloadGraceMs } from "../chunks/chunk-release.ts";
 import type { NoTrashCollector } from "../expiry/no-trash-collector.ts";

@@ -16,7 +16,7 @@ import { CONTROL_CALL_MS, FREE_BYTES_MIN, SCAN_PAGE_MAX } from "../../../core/li
 import { isInline } from "../../../core/register/head.ts";
 import { historyBytes } from "../../../core/register/history-room.ts";
 import { readableHead } from "../../../core/wire/codec.ts";
-import type { Head, Replaced, ReplacedPage } from "../../../core/wire/messages.ts";
+import type { Head, Replaced, ReplacedPage } from "../../../core/wire/generated/messages.ts";
 import { Backlog } from "../../../core/workers/backlog.ts";
 import type { Worker } from "../../../core/workers/worker.ts";
 import type { ChunkCollectorParts } from "../chunks/chunk-collector.ts";

@@ -15,7 +15,7 @@ import { parsePosition } from "../../../core/cluster/map/position.ts";
 import { CONTROL_CALL_MS } from "../../../core/limits.ts";
 import type { SuperNodeApi } from "../../../core/ports.ts";
 import { isLive } from "../../../core/register/head.ts";
-import { ListKind } from "../../../core/wire/messages.ts";
+import { ListKind } from "../../../core/wire/generated/messages.ts";
 import { bucketOf } from "../../coordinator/bucket-settings.ts";
 import type { SuperNodes } from "../../membership/supernodes.ts";
 import type { ChunkCollectorParts } from "../chunks/chunk-collector.ts";

@@ -43,7 +43,7 @@ import type { ChunkRow } from "../../../core/datanode-ports.ts";
 import { MIB } from "../../../core/limits.ts";
 import { historyBytes } from "../../../core/register/history-room.ts";
 import { ownedIn, versionsOf } from "../../../core/register/holdings.ts";
-import type { Head } from "../../../core/wire/messages.ts";
+import type { Head } from "../../../core/wire/generated/messages.ts";
 import type { OwnedChunk } from "../../../core/wire/owned-chunk.ts";
 import { shardBytesOf } from "../../../core/wire/stripe.ts";
 import { BATCH } from "../../../core/workers/batches.ts";

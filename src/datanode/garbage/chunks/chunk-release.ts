@@ -15,7 +15,7 @@ import { orphanAgeMs } from "../../../core/cluster/retention/retention.ts";
 import { MIB, QUORUM_TIMEOUT_MS } from "../../../core/limits.ts";
 import { confirmsOf, ownedIn } from "../../../core/register/holdings.ts";
 import { readableHead } from "../../../core/wire/codec.ts";
-import type { Release, Version } from "../../../core/wire/messages.ts";
+import type { Release, Version } from "../../../core/wire/generated/messages.ts";
 import { pathPages } from "../../replica/store-pages.ts";
 import type { CleanupQueue } from "../scheduling.ts";
 import { bytesIn, type ChunkCollector, type ChunkCollectorParts } from "./chunk-collector.ts";

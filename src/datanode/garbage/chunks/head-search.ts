@@ -11,7 +11,7 @@ import { CHUNKS_MAX, CONTROL_CALL_MS, SCAN_PAGE_MAX } from "../../../core/limits
 import { versionsOf } from "../../../core/register/holdings.ts";
 import { isFullPage } from "../../../core/store-page.ts";
 import { readableHead } from "../../../core/wire/codec.ts";
-import type { Scan, Scanned } from "../../../core/wire/messages.ts";
+import type { Scan, Scanned } from "../../../core/wire/generated/messages.ts";
 import { requireUndamaged } from "../../health/database-damage.ts";
 import type { ChunkCollectorParts } from "./chunk-collector.ts";
 

@@ -12,7 +12,7 @@ import { orphanAgeMs } from "../../../core/cluster/retention/retention.ts";
 import type { ChunkRow, NodeStore } from "../../../core/datanode-ports.ts";
 import { GARBAGE_OWNERS_PER_SEC } from "../../../core/limits.ts";
 import type { Runtime } from "../../../core/ports.ts";
-import type { Head } from "../../../core/wire/messages.ts";
+import type { Head } from "../../../core/wire/generated/messages.ts";
 import { Backlog } from "../../../core/workers/backlog.ts";
 import { forEachInBatches } from "../../../core/workers/batches.ts";
 import { RateLimit } from "../../../core/workers/rate-limit.ts";

@@ -9,7 +9,7 @@ import { versionsOf } from "../../../core/register/holdings.ts";
 import { type QuorumRule, reaches } from "../../../core/register/quorum.ts";
 import { readableHead } from "../../../core/wire/codec.ts";
 import { chunksOf, type NamedChunk, partsOfId } from "../../../core/wire/extents.ts";
-import { type ClusterMap, Want } from "../../../core/wire/messages.ts";
+import { type ClusterMap, Want } from "../../../core/wire/generated/messages.ts";
 import type { Worker } from "../../../core/workers/worker.ts";
 import type { AdoptedMap } from "../../membership/adopted-map.ts";
 import type { Peers } from "../../membership/peers.ts";

@@ -21,7 +21,7 @@ import { assert, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import type { ChunkId, Path } from "../../../core/base/ids.ts";
 import { orphanAgeMs } from "../../../core/cluster/retention/retention.ts";
 import type { ChunkFiles, ChunkRow } from "../../../core/datanode-ports.ts";
-import type { Scan, Scanned } from "../../../core/wire/messages.ts";
+import type { Scan, Scanned } from "../../../core/wire/generated/messages.ts";
 import { isShardName } from "../../../core/wire/stripe.ts";
 import { RateLimit } from "../../../core/workers/rate-limit.ts";
 import type { Worker } from "../../../core/workers/worker.ts";

@@ -17,7 +17,7 @@ import { MIB } from "../../../core/limits.ts";
 import { isLive } from "../../../core/register/head.ts";
 import { versionsOf } from "../../../core/register/holdings.ts";
 import { chunkCountOf, partsOfId } from "../../../core/wire/extents.ts";
-import type { Extent, Head } from "../../../core/wire/messages.ts";
+import type { Extent, Head } from "../../../core/wire/generated/messages.ts";
 import { rowName } from "../../../core/wire/owned-chunk.ts";
 import { chunkPages, type Source } from "../../replica/store-pages.ts";
 import { HEAD_READS_AT_ONCE, type OwnedRows } from "./owned-rows.ts";

@@ -12,7 +12,7 @@ import type { ChunkRow, NodeStore } from "../../../core/datanode-ports.ts";
 import { versionsOf } from "../../../core/register/holdings.ts";
 import { readNeed } from "../../../core/register/quorum.ts";
 import { chunkIn, partsOfId } from "../../../core/wire/extents.ts";
-import type { Head } from "../../../core/wire/messages.ts";
+import type { Head } from "../../../core/wire/generated/messages.ts";
 import { rowName } from "../../../core/wire/owned-chunk.ts";
 import type { Worker } from "../../../core/workers/worker.ts";
 import { rowOfOwner } from "../../chunks/chunk-owners.ts";

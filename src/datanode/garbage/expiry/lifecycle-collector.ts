@@ -28,7 +28,7 @@ import { GARBAGE_OWNERS_PER_SEC, OPERATION_BUDGET_MS } from "../../../core/limit
 import { archivedAt, archivedCount, hasStayedOld, newestArchived } from "../../../core/register/archived.ts";
 import { mustStay } from "../../../core/register/history.ts";
 import { readableHead } from "../../../core/wire/codec.ts";
-import type { Head, Version } from "../../../core/wire/messages.ts";
+import type { Head, Version } from "../../../core/wire/generated/messages.ts";
 import { Backlog } from "../../../core/workers/backlog.ts";
 import { RateLimit } from "../../../core/workers/rate-limit.ts";
 import type { Worker } from "../../../core/workers/worker.ts";

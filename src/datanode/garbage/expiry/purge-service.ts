@@ -3,7 +3,7 @@
 import { Pauses } from "../../../core/base/concurrency/sleep.ts";
 import { isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { checkedName, isInternalName, markerOf } from "../../../core/base/register-name.ts";
-import { type PurgeReply, type PurgeRequest, PurgeStep } from "../../../core/wire/messages.ts";
+import { type PurgeReply, type PurgeRequest, PurgeStep } from "../../../core/wire/generated/messages.ts";
 import type { Worker } from "../../../core/workers/worker.ts";
 import type { Workers } from "../../../core/workers/workers.ts";
 import type { StrayCollector } from "../chunks/stray-collector.ts";

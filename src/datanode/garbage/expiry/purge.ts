@@ -19,7 +19,7 @@ import { OPERATION_BUDGET_MS } from "../../../core/limits.ts";
 import { archivedAt, archivedCount, hasStayedOld, isArchived, newestArchived } from "../../../core/register/archived.ts";
 import { isLive } from "../../../core/register/head.ts";
 import { readableHead } from "../../../core/wire/codec.ts";
-import type { Head, Version } from "../../../core/wire/messages.ts";
+import type { Head, Version } from "../../../core/wire/generated/messages.ts";
 import { NOTHING_PURGED, type PurgeCounts, type PurgeScope } from "../../../core/wire/purge.ts";
 import { isOldName, MOVES_MAX, moveOf } from "../../../core/wire/rename-record.ts";
 import { TimeSlice } from "../../../core/workers/time-slice.ts";

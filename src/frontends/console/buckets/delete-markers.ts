@@ -4,7 +4,7 @@ import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts"
 import { ifFound } from "../../../core/base/if-found.ts";
 import { isKeeping } from "../../../core/cluster/retention/mirror-keep.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
-import type { NameEntry } from "../../../core/wire/messages.ts";
+import type { NameEntry } from "../../../core/wire/generated/messages.ts";
 import { requireComplete } from "../../buckets/buckets.ts";
 import { hasBegun, lastContent, storedId, storedVersions } from "../../buckets/versions.ts";
 import type { ConsoleRequest } from "../requests/call.ts";

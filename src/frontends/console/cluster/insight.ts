@@ -4,7 +4,7 @@ import type { Client } from "../../../client/client.ts";
 import { isOperatingFailure } from "../../../core/base/errors.ts";
 import { nodeNamed } from "../../../core/base/ids.ts";
 import { responseTimes, timesAsSeenBy, timesWith } from "../../../core/views/response-times.ts";
-import type { ClusterEvent } from "../../../core/wire/messages.ts";
+import type { ClusterEvent } from "../../../core/wire/generated/messages.ts";
 import { capital } from "../models/capital.ts";
 import type { AskedReplica, ExplainedRead, QuorumPlan, QuorumTimes, ResponseTimes, Scrub } from "../models/model.ts";
 

@@ -27,7 +27,7 @@ import { spareOf } from "../../../core/register/redundancy.ts";
 import { nodeRow } from "../../../core/views/cluster.ts";
 import { layoutOf } from "../../../core/views/layout-figures.ts";
 import { formatLeader, formatMayFail, formatSuperNodeState, superNodeRows } from "../../../core/views/supernodes.ts";
-import { NodeState } from "../../../core/wire/messages.ts";
+import { NodeState } from "../../../core/wire/generated/messages.ts";
 import { capital } from "../models/capital.ts";
 import type { Backup, Command, Copy, Mirror, Node, ShownFinding, Status, SuperNode } from "../models/model.ts";
 import { singleNodeFindings, singleNodeHeadline } from "./single-node.ts";

@@ -10,7 +10,7 @@ import { ifFound } from "../../../core/base/if-found.ts";
 import { ROOT } from "../../../core/base/path.ts";
 import { markerOf, unmarked } from "../../../core/base/register-name.ts";
 import { LOCK, retainedUntilMs } from "../../../core/cluster/retention/locks.ts";
-import type { ListEntry, NameEntry } from "../../../core/wire/messages.ts";
+import type { ListEntry, NameEntry } from "../../../core/wire/generated/messages.ts";
 import { requireComplete } from "../../buckets/buckets.ts";
 import { keptVersions } from "../../buckets/versions.ts";
 import { contentTypeOf, etagOf, TAGGING, tagsOf } from "../../s3-protocol/attributes.ts";

@@ -10,7 +10,7 @@ import { formatCount } from "../../../core/base/units.ts";
 import { privateHeaders } from "../../../core/bucket-settings/public-acl.ts";
 import type { WindowClocks } from "../../../core/cluster/retention/window.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
-import type { NameEntry, Version } from "../../../core/wire/messages.ts";
+import type { NameEntry, Version } from "../../../core/wire/generated/messages.ts";
 import { requireComplete } from "../../buckets/buckets.ts";
 import { ObjectWrite, refuseIfCopy, WRITE_RULES } from "../../buckets/object-writes.ts";
 import { storedId } from "../../buckets/versions.ts";

@@ -8,7 +8,7 @@ import { tombstoneGraceMs } from "../../../core/cluster/retention/retention.ts";
 import { isKept } from "../../../core/cluster/retention/versioning.ts";
 import { MOVED_TYPE } from "../../../core/register/file-id.ts";
 import { mustStay } from "../../../core/register/history.ts";
-import type { ListEntry } from "../../../core/wire/messages.ts";
+import type { ListEntry } from "../../../core/wire/generated/messages.ts";
 import { bucketOf } from "../../buckets/bucket-name.ts";
 import { hasBegun, storedVersions } from "../../buckets/versions.ts";
 import type { TrashEntry } from "../models/file-model.ts";

@@ -4,7 +4,7 @@ import { ROOT } from "../../../core/base/path.ts";
 import { markerOf } from "../../../core/base/register-name.ts";
 import { compareUtf8 } from "../../../core/base/utf8-order.ts";
 import { LIST_PAGE_MAX } from "../../../core/limits.ts";
-import type { ListEntry } from "../../../core/wire/messages.ts";
+import type { ListEntry } from "../../../core/wire/generated/messages.ts";
 import { ownFolders } from "../access/own-folders.ts";
 import type { ConsoleRequest, UncheckedRequest } from "../requests/call.ts";
 import { maySeeDeleted } from "../requests/hidden-versions.ts";

@@ -11,7 +11,7 @@ import { baseName } from "../../../core/base/path.ts";
 import { parseCount } from "../../../core/base/units.ts";
 import { KIB, MIB } from "../../../core/limits.ts";
 import { refuseSealed } from "../../../core/register/sealed.ts";
-import type { Version } from "../../../core/wire/messages.ts";
+import type { Version } from "../../../core/wire/generated/messages.ts";
 import { type Reservation, requestMemory } from "../../s3/request-memory.ts";
 import { contentTypeOf } from "../../s3-protocol/attributes.ts";
 import type { FileDetails } from "../models/file-model.ts";

@@ -6,7 +6,7 @@ import type { BucketSettings } from "../../../core/bucket-settings/settings.ts";
 import { ownKeepMs } from "../../../core/cluster/retention/mirror-keep.ts";
 import { tombstoneGraceMs } from "../../../core/cluster/retention/retention.ts";
 import { mustStay } from "../../../core/register/history.ts";
-import type { Version } from "../../../core/wire/messages.ts";
+import type { Version } from "../../../core/wire/generated/messages.ts";
 import { bucketOf } from "../../buckets/bucket-name.ts";
 import { statusOf } from "../../buckets/versions.ts";
 import type { DeletionRule } from "../models/file-model.ts";

@@ -3,7 +3,7 @@ import { type ErrorCode, isOperatingFailure, messageOf, QdfsError } from "../../
 import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
 import { IF_DAMAGED, withSalvageAdvice } from "../../../core/cluster/map/salvage.ts";
 import type { Runtime } from "../../../core/ports.ts";
-import type { ClusterMap } from "../../../core/wire/messages.ts";
+import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
 
 const CODES: Readonly<Record<number, ErrorCode>> = {

@@ -3,7 +3,7 @@
  * that readers no longer get it. So in the web console, a user reaches these hidden versions only if it may delete the file.
  */
 import { markerOf } from "../../../core/base/register-name.ts";
-import type { ListEntry } from "../../../core/wire/messages.ts";
+import type { ListEntry } from "../../../core/wire/generated/messages.ts";
 import { hasBegun, lastContent } from "../../buckets/versions.ts";
 import { isShownByS3 } from "../../s3-protocol/find-version.ts";
 import type { ConsoleRequest } from "./call.ts";

@@ -10,7 +10,7 @@ import { checksumOf, streamingChecksum } from "../../../core/base/checksum.ts";
 import { codeOf, type ErrorCode, QdfsError } from "../../../core/base/errors.ts";
 import { INLINE_BYTES_MAX } from "../../../core/limits.ts";
 import { codecOf } from "../../../core/wire/codec.ts";
-import { type FileInfo, type GetFileRequest, Kind } from "../../../core/wire/messages.ts";
+import { type FileInfo, type GetFileRequest, Kind } from "../../../core/wire/generated/messages.ts";
 import type { Connection } from "./connection.ts";
 
 /** The connection was lost, or the server gave up on a reader that paused, such as a pager. */

@@ -18,7 +18,7 @@ import { codeOf } from "../../../core/base/errors.ts";
 import { checkedDirectory, checkedName } from "../../../core/base/register-name.ts";
 import { LIST_PAGE_MAX } from "../../../core/limits.ts";
 import { codecOf } from "../../../core/wire/codec.ts";
-import type { FileChangeReply, FilesCluster, ListFilesReply, ListFilesRequest } from "../../../core/wire/messages.ts";
+import type { FileChangeReply, FilesCluster, ListFilesReply, ListFilesRequest } from "../../../core/wire/generated/messages.ts";
 import type { Connection } from "./connection.ts";
 import { openFile, versionOf } from "./download.ts";
 import { PagedListing } from "./listing.ts";

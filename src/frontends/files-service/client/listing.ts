@@ -4,7 +4,7 @@ import type { CopyState, NodeEntry } from "../../../client/files/node-copies.ts"
 import type { ListOptions } from "../../../client/types.ts";
 import { LIST_PAGE_MAX } from "../../../core/limits.ts";
 import { codecOf } from "../../../core/wire/codec.ts";
-import type { ListedFile } from "../../../core/wire/messages.ts";
+import type { ListedFile } from "../../../core/wire/generated/messages.ts";
 import type { CallOptions } from "./call.ts";
 import type { Connection } from "./connection.ts";
 

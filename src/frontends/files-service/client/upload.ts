@@ -8,7 +8,7 @@ import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { INLINE_BYTES_MAX, KIB } from "../../../core/limits.ts";
 import { codecOf } from "../../../core/wire/codec.ts";
-import type { FileChangeReply, PutFilePiece, PutFileRequest } from "../../../core/wire/messages.ts";
+import type { FileChangeReply, PutFilePiece, PutFileRequest } from "../../../core/wire/generated/messages.ts";
 import type { Call } from "./call.ts";
 import type { Connection } from "./connection.ts";
 

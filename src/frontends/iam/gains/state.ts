@@ -2,7 +2,7 @@
 import { type BucketSettings, defaultSettings, withGrants } from "../../../core/bucket-settings/settings.ts";
 import { validUntilMs } from "../../../core/cluster/time/expired-accounts.ts";
 import { OPEN_USERS_AUTHOR } from "../../../core/cluster/user-authors.ts";
-import type { Account } from "../../../core/wire/messages.ts";
+import type { Account } from "../../../core/wire/generated/messages.ts";
 import type { KnownKey } from "../access-keys.ts";
 import { type DirectCaller, tokenCaller } from "../bucket-access.ts";
 import type { AccessFacts } from "../decider.ts";

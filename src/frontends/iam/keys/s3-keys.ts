@@ -8,7 +8,7 @@ import { codeOf, QdfsError } from "../../../core/base/errors.ts";
 import { isOpen, requireUnusedName, validateAccountName } from "../../../core/cluster/accounts.ts";
 import { ACCOUNTS_MAX } from "../../../core/limits.ts";
 import type { Runtime } from "../../../core/ports.ts";
-import type { Account } from "../../../core/wire/messages.ts";
+import type { Account } from "../../../core/wire/generated/messages.ts";
 import { type AccessKey, changeOpenKeys, drawKey, isSameKey, type OpenKey, readOpenKeys } from "./open-keys.ts";
 
 export type WantedKey = Omit<Account, "key" | "madeAtMs">;

@@ -1,7 +1,7 @@
 /** What a gateway reports about its providers, for `qdfs doctor`. Only a gateway can tell whether it reaches them. */
 import { createHash } from "node:crypto";
 import { isExpected } from "../../../core/base/errors.ts";
-import type { ProviderReport } from "../../../core/wire/messages.ts";
+import type { ProviderReport } from "../../../core/wire/generated/messages.ts";
 import { policyNamed } from "../users/named-policies.ts";
 import { configuredPolicies } from "../users/sign-ins.ts";
 import { summaryOf } from "./config.ts";

@@ -10,7 +10,7 @@ import type { Cancel, Runtime } from "../../../core/ports.ts";
 import { fileIdOf } from "../../../core/register/file-id.ts";
 import { isLive } from "../../../core/register/head.ts";
 import { type LeaseHold, rivalsIn } from "../../../core/register/leases.ts";
-import type { Evicted, Head, Lease } from "../../../core/wire/messages.ts";
+import type { Evicted, Head, Lease } from "../../../core/wire/generated/messages.ts";
 
 export type Terms = LeaseHold & Pick<Lease, "waiting">;
 export const NO_LOCKS: Terms = { sole: false, mapped: false, waiting: false, locks: [] };

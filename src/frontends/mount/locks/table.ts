@@ -1,6 +1,6 @@
 /** The locks that the programs of one mount hold on one file, with the rules of Linux for splitting and merging ranges. */
 import { locksConflict, overlap } from "../../../core/register/leases.ts";
-import type { LeasedLock } from "../../../core/wire/messages.ts";
+import type { LeasedLock } from "../../../core/wire/generated/messages.ts";
 import { type FileLock, LAST_BYTE, type OwnedRange } from "./types.ts";
 
 /** The highest offset that a lease can express. Across mounts, all locks above it are treated as locks on this byte. */

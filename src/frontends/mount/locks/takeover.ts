@@ -1,6 +1,6 @@
 /** Decides when the lease of another mount may be taken over (P52). */
 import { BoundedCache } from "../../../core/base/memory/bounded-cache.ts";
-import type { Lease } from "../../../core/wire/messages.ts";
+import type { Lease } from "../../../core/wire/generated/messages.ts";
 
 const WATCHED_MAX = 8_192;
 

@@ -8,7 +8,7 @@
  * leaves about 3,953 bytes for the tables. See Sam Russell, "Chorba: A novel CRC32 implementation" (2024).
  */
 import { KIB } from "../../../core/limits.ts";
-import { KERNEL_MODULE } from "./kernel-module.ts";
+import { KERNEL_MODULE } from "./generated/kernel-module.ts";
 
 /** The highest bit is the lowest power. */
 export const CRC64_POLYNOMIAL = 0x9a6c9329ac4bc9b5n;

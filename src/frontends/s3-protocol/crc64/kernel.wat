@@ -1,4 +1,4 @@
-;; The loops of crc64.ts, which explains the method. kernel-module.ts holds this file in assembled form.
+;; The loops of crc64.ts, which explains the method. generated/kernel-module.ts holds this file in assembled form.
 (module
   (memory (export "memory") 3 3)
 

@@ -4,7 +4,7 @@ import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts"
 import { codeOf, messageOf } from "../../../core/base/errors.ts";
 import { nodeName } from "../../../core/base/ids.ts";
 import { arnOf } from "../../../core/bucket-settings/notification-rules.ts";
-import { NodeState, type NodeStatus } from "../../../core/wire/messages.ts";
+import { NodeState, type NodeStatus } from "../../../core/wire/generated/messages.ts";
 import { asS3Error, refused, S3Error } from "../../s3-protocol/s3-error.ts";
 import { type AdminCall, bodyOf, parameter, type Routes, timeOf } from "./admin-call.ts";
 import { AdminError } from "./admin-error.ts";

@@ -5,7 +5,7 @@ import type { FileVersion } from "../../../client/types.ts";
 import { lostRace } from "../../../core/base/errors.ts";
 import { PARTS_MAX } from "../../../core/limits.ts";
 import { isSealed, SEALED } from "../../../core/register/sealed.ts";
-import type { Version } from "../../../core/wire/messages.ts";
+import type { Version } from "../../../core/wire/generated/messages.ts";
 import { ObjectWrite, WRITE_RULES } from "../../buckets/object-writes.ts";
 import { ifUnchanged } from "../../buckets/unchanged.ts";
 import { recentVersions, storedId } from "../../buckets/versions.ts";

@@ -2,7 +2,7 @@
 import { rulesInForce } from "../../../core/bucket-settings/settings.ts";
 import { dueAtMs, expiresAtMs, type LifecycleRule, ruleApplies } from "../../../core/cluster/retention/lifecycle.ts";
 import { DATE_MS_MAX } from "../../../core/limits.ts";
-import type { Version } from "../../../core/wire/messages.ts";
+import type { Version } from "../../../core/wire/generated/messages.ts";
 import type { Call } from "./call.ts";
 
 /** `x-amz-expiration` for the current version of the request's object. Without `writtenAtMs`, it has just been written. */

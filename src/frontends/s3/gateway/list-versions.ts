@@ -2,7 +2,7 @@
 
 import { isKept, type Periods } from "../../../core/cluster/retention/versioning.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
-import type { NameEntry } from "../../../core/wire/messages.ts";
+import type { NameEntry } from "../../../core/wire/generated/messages.ts";
 import { labelElements, labelsOf } from "../../../core/wire/object-labels.ts";
 import { hasBegun, NULL, ownId, storedId } from "../../buckets/versions.ts";
 import { etagOf, OWNER } from "../../s3-protocol/attributes.ts";

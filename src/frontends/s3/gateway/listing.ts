@@ -2,7 +2,7 @@
 
 import { isUtf8 } from "node:buffer";
 import type { Periods } from "../../../core/cluster/retention/versioning.ts";
-import type { NameEntry } from "../../../core/wire/messages.ts";
+import type { NameEntry } from "../../../core/wire/generated/messages.ts";
 import { labelElements } from "../../../core/wire/object-labels.ts";
 import { requireComplete } from "../../buckets/buckets.ts";
 import { withDeleteMarkers } from "../../buckets/versions.ts";

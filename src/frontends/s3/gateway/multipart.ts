@@ -5,7 +5,7 @@ import type { MultipartUpload, OpenUpload } from "../../../client/files/multipar
 import { codeOf } from "../../../core/base/errors.ts";
 import { PARTS_MAX } from "../../../core/limits.ts";
 import { isSealed } from "../../../core/register/sealed.ts";
-import type { Version } from "../../../core/wire/messages.ts";
+import type { Version } from "../../../core/wire/generated/messages.ts";
 import { labelElements } from "../../../core/wire/object-labels.ts";
 import { requireComplete } from "../../buckets/buckets.ts";
 import { ObjectWrite, WRITE_RULES } from "../../buckets/object-writes.ts";

@@ -6,7 +6,7 @@ import type { Client } from "../../../client/client.ts";
 import type { FileVersion } from "../../../client/types.ts";
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
-import type { NameEntry } from "../../../core/wire/messages.ts";
+import type { NameEntry } from "../../../core/wire/generated/messages.ts";
 import { labelsOf } from "../../../core/wire/object-labels.ts";
 import { requireComplete } from "../../buckets/buckets.ts";
 

@@ -6,7 +6,7 @@ import type { Path } from "../../../core/base/ids.ts";
 import { ROOT } from "../../../core/base/path.ts";
 import { markerOf } from "../../../core/base/register-name.ts";
 import { compareUtf8 } from "../../../core/base/utf8-order.ts";
-import type { NameEntry } from "../../../core/wire/messages.ts";
+import type { NameEntry } from "../../../core/wire/generated/messages.ts";
 import type { RemoteObject } from "../../s3-client/listing.ts";
 
 /** Which objects are imported, and where they go. */

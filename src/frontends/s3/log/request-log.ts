@@ -5,7 +5,7 @@ import { metric } from "../../../core/base/metrics/exposition.ts";
 import { isoTime } from "../../../core/base/units.ts";
 import { userNameIn } from "../../../core/cluster/user-authors.ts";
 import type { Runtime } from "../../../core/ports.ts";
-import type { AuditedRequest, AuditedRequests } from "../../../core/wire/messages.ts";
+import type { AuditedRequest, AuditedRequests } from "../../../core/wire/generated/messages.ts";
 import { BatchQueue } from "./batch-queue.ts";
 import { type RequestRecord, type Subject, truncateText } from "./request-record.ts";
 

@@ -3,7 +3,7 @@
 import { QdfsError } from "../../../core/base/errors.ts";
 import { andList } from "../../../core/base/text.ts";
 import { formatMany } from "../../../core/base/units.ts";
-import { SecurityMode } from "../../../core/wire/messages.ts";
+import { SecurityMode } from "../../../core/wire/generated/messages.ts";
 import { parsePolicy } from "../../../frontends/iam/policy/parse.ts";
 import { subjectsNamedIn } from "../../../frontends/iam/provider-roles.ts";
 import type { ProviderSummary, Users } from "../../../frontends/iam/users/model.ts";

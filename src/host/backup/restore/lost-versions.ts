@@ -4,7 +4,7 @@ import type { Path } from "../../../core/base/ids.ts";
 import { ifFound } from "../../../core/base/if-found.ts";
 import { isArchived, lastNumber } from "../../../core/register/archived.ts";
 import { NO_VERSION } from "../../../core/register/head.ts";
-import { Kind, type Version } from "../../../core/wire/messages.ts";
+import { Kind, type Version } from "../../../core/wire/generated/messages.ts";
 import { ownId, storedId } from "../../../frontends/buckets/versions.ts";
 import { damageOf } from "../../../frontends/past/readable.ts";
 import { originIn } from "../../../frontends/s3-protocol/attributes.ts";

@@ -9,7 +9,7 @@ import { expiresAtMs, isOldVersionExpired, type LifecycleRule, ruleApplies } fro
 import { LOCK, retainedUntilMs, withoutLock } from "../../../core/cluster/retention/locks.ts";
 import { isKept } from "../../../core/cluster/retention/versioning.ts";
 import { SEALED } from "../../../core/register/sealed.ts";
-import { Kind, type Version } from "../../../core/wire/messages.ts";
+import { Kind, type Version } from "../../../core/wire/generated/messages.ts";
 import { NULL, ownId, statusOf, storedId } from "../../../frontends/buckets/versions.ts";
 import { etagOf, originIn, originsIn } from "../../../frontends/s3-protocol/attributes.ts";
 import type { Line, SavedVersion } from "../format/records.ts";

@@ -15,7 +15,7 @@ import { withoutLock } from "../../../core/cluster/retention/locks.ts";
 import { HEADERS_BYTES_MAX, KIB, MIB } from "../../../core/limits.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { headerBytes, isSealed } from "../../../core/register/sealed.ts";
-import type { Version } from "../../../core/wire/messages.ts";
+import type { Version } from "../../../core/wire/generated/messages.ts";
 import { ownId, storedId, storedVersions } from "../../../frontends/buckets/versions.ts";
 import { Windows } from "../../../frontends/buckets/windows.ts";
 import { damageOf } from "../../../frontends/past/readable.ts";

@@ -4,7 +4,7 @@
  * recognises the content of an erased file under another name.
  */
 import { countWhile } from "../../../core/base/count-while.ts";
-import type { NameEntry } from "../../../core/wire/messages.ts";
+import type { NameEntry } from "../../../core/wire/generated/messages.ts";
 import { topDirectoryOf } from "./losses.ts";
 
 /** A file takes 64 bits: a hash of its path, and then its version number, which is capped at this mask. */

@@ -9,7 +9,7 @@ import { ifFound } from "../../../core/base/if-found.ts";
 import { BufferPool } from "../../../core/base/memory/buffer-pool.ts";
 import { isKept, type Periods } from "../../../core/cluster/retention/versioning.ts";
 import { RACE_ATTEMPTS_MAX } from "../../../core/limits.ts";
-import { Kind, type NameEntry, type Version } from "../../../core/wire/messages.ts";
+import { Kind, type NameEntry, type Version } from "../../../core/wire/generated/messages.ts";
 import { hasBegun, idOf } from "../../../frontends/buckets/versions.ts";
 import { PIECE_BYTES_MAX, type Piece, type SavedVersion } from "../format/records.ts";
 import type { PackWriter } from "./pack-writer.ts";

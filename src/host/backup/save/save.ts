@@ -10,7 +10,7 @@ import { VERSION } from "../../../core/base/version.ts";
 import type { BackupFinding } from "../../../core/cluster/health/backup-status.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
 import type { Runtime } from "../../../core/ports.ts";
-import type { NameEntry } from "../../../core/wire/messages.ts";
+import type { NameEntry } from "../../../core/wire/generated/messages.ts";
 import { Buckets } from "../../../frontends/buckets/buckets.ts";
 import { LeftOutRecord } from "../../../frontends/buckets/left-out.ts";
 import type { Progress } from "../../sync/progress.ts";

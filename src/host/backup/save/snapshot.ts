@@ -13,7 +13,7 @@ import { isMarker } from "../../../core/base/register-name.ts";
 import type { WindowClocks } from "../../../core/cluster/retention/window.ts";
 import { setbackOver } from "../../../core/cluster/time/steps.ts";
 import type { Runtime } from "../../../core/ports.ts";
-import type { NameEntry, Version } from "../../../core/wire/messages.ts";
+import type { NameEntry, Version } from "../../../core/wire/generated/messages.ts";
 import { Census } from "./census.ts";
 import { topDirectoryOf } from "./losses.ts";
 

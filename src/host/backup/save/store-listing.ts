@@ -2,7 +2,7 @@
 import type { Client } from "../../../client/client.ts";
 import type { Periods } from "../../../core/cluster/retention/versioning.ts";
 import type { Runtime } from "../../../core/ports.ts";
-import type { ClusterMap, NameEntry, NamePage } from "../../../core/wire/messages.ts";
+import type { ClusterMap, NameEntry, NamePage } from "../../../core/wire/generated/messages.ts";
 import { hasBegun } from "../../../frontends/buckets/versions.ts";
 import { sha256Of } from "../format/backup.ts";
 import { completeNames } from "../settings/complete-names.ts";

@@ -4,7 +4,7 @@ import type { NamesOptions } from "../../../client/objects.ts";
 import { backoff, deadline, retry } from "../../../core/base/concurrency/retry.ts";
 import { codeOf, QdfsError } from "../../../core/base/errors.ts";
 import type { Runtime } from "../../../core/ports.ts";
-import type { NamePage } from "../../../core/wire/messages.ts";
+import type { NamePage } from "../../../core/wire/generated/messages.ts";
 
 const WAIT_MS = 60_000;
 

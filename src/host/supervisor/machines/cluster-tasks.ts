@@ -17,7 +17,7 @@ import { accountLabel } from "../../../core/cluster/membership/machines.ts";
 import { parseQuorumSpec } from "../../../core/cluster/quorum/quorum-spec.ts";
 import { addedNodeNotices } from "../../../core/doctor/added-nodes.ts";
 import { HEARTBEAT_MS } from "../../../core/limits.ts";
-import type { ClusterMap, Node } from "../../../core/wire/messages.ts";
+import type { ClusterMap, Node } from "../../../core/wire/generated/messages.ts";
 import type { WaitingLog } from "../waiting-log.ts";
 import { formatAddedDisks } from "./added-disks.ts";
 import { isMember } from "./directories.ts";

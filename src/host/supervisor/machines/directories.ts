@@ -12,7 +12,7 @@ import { mapInDirectory } from "../../../adapters/storage/supernode/map-repair.t
 import { QdfsError } from "../../../core/base/errors.ts";
 import { asFailure } from "../../../core/base/failure.ts";
 import type { DiskFault } from "../../../core/cluster/health/disk-problem.ts";
-import type { ClusterMap } from "../../../core/wire/messages.ts";
+import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
 import { missingMount, noteMount } from "../../local/expected-mounts.ts";
 import { systemCodeOf } from "../../local/local-failure.ts";
 import { hasMoveRecord } from "../../minio/migration-record.ts";

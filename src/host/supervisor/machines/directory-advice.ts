@@ -3,7 +3,7 @@ import { nodeName } from "../../../core/base/ids.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { andList } from "../../../core/base/text.ts";
 import { isRemovedDisk } from "../../../core/cluster/membership/machines.ts";
-import type { ClusterMap } from "../../../core/wire/messages.ts";
+import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
 import { type Directory, isMember, type ServerDirectory } from "./directories.ts";
 
 export function formatHeld(path: string, member: string): string {

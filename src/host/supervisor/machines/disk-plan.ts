@@ -3,7 +3,7 @@ import { dirname } from "node:path";
 import { formatAddress } from "../../../core/base/units.ts";
 import { superNodesOf, votersOf } from "../../../core/cluster/map/supernodes.ts";
 import { holdsAddress } from "../../../core/cluster/membership/replacement.ts";
-import type { ClusterMap, Node } from "../../../core/wire/messages.ts";
+import type { ClusterMap, Node } from "../../../core/wire/generated/messages.ts";
 import { MACHINE_PORT_OFFSET } from "../machine-route.ts";
 import { DIRECTORIES_MAX, type MachineList, REDUNDANCY, superNodeMachines, tooManyDirectories } from "./machine-list.ts";
 import type { MachineRecord } from "./machine-record.ts";

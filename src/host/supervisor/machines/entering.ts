@@ -11,7 +11,7 @@ import { assert, codeOf, QdfsError } from "../../../core/base/errors.ts";
 import { formatAddress, parseAddress } from "../../../core/base/units.ts";
 import { formatDiskProblem } from "../../../core/cluster/health/disk-problem.ts";
 import { parseQuorumSpec } from "../../../core/cluster/quorum/quorum-spec.ts";
-import type { ClusterMap } from "../../../core/wire/messages.ts";
+import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
 import { MACHINE_PORT_OFFSET } from "../machine-route.ts";
 import type { WaitingLog } from "../waiting-log.ts";
 import { type Directory, isMember, storedMapOf } from "./directories.ts";

@@ -16,7 +16,7 @@ import { accountsIn } from "../../../core/cluster/accounts.ts";
 import { standingOf } from "../../../core/cluster/map/standing.ts";
 import { hasSeveral, memberWith } from "../../../core/cluster/map/supernodes.ts";
 import { CLUSTER_START_MS } from "../../../core/limits.ts";
-import { type ClusterMap, LeaveStep, SecurityMode, Standing } from "../../../core/wire/messages.ts";
+import { type ClusterMap, LeaveStep, SecurityMode, Standing } from "../../../core/wire/generated/messages.ts";
 import { type ReadyLine, SECRET_ENV } from "../child-protocol.ts";
 import { type ChildOptions, ChildServer } from "../child-server.ts";
 import { LEFTOVER_MS } from "../leftover-servers.ts";

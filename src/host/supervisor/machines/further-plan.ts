@@ -3,7 +3,7 @@
  * the next port and another disk. A member is removed only because of a command, never because its disk is away. Pure.
  */
 import { formatAddress } from "../../../core/base/units.ts";
-import type { ClusterMap, SuperNodeMember } from "../../../core/wire/messages.ts";
+import type { ClusterMap, SuperNodeMember } from "../../../core/wire/generated/messages.ts";
 import { type Directory, FURTHER_OFFSETS, isMember, type ServerDirectory } from "./directories.ts";
 import type { MachineAddress } from "./disk-plan.ts";
 import { isLeaving, isLeavingDisk } from "./leaving-plan.ts";

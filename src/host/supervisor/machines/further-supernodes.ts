@@ -3,7 +3,7 @@
 import type { Client } from "../../../client/client.ts";
 import { isOperatingFailure, messageOf } from "../../../core/base/errors.ts";
 import { memberWith, superNodeName, votersOf, wantedVoters } from "../../../core/cluster/map/supernodes.ts";
-import type { ClusterMap } from "../../../core/wire/messages.ts";
+import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
 import { SECRET_ENV } from "../child-protocol.ts";
 import { settlesWithin } from "../time-limit.ts";
 import type { WaitingLog } from "../waiting-log.ts";

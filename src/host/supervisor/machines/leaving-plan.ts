@@ -4,7 +4,7 @@ import { NO_ADDRESS } from "../../../core/cluster/map/map.ts";
 import { standingOf } from "../../../core/cluster/map/standing.ts";
 import { memberWith } from "../../../core/cluster/map/supernodes.ts";
 import { isRemovedDisk, nodesOn } from "../../../core/cluster/membership/machines.ts";
-import { type ClusterMap, Standing } from "../../../core/wire/messages.ts";
+import { type ClusterMap, Standing } from "../../../core/wire/generated/messages.ts";
 import { type Directory, isMember, type ServerDirectory } from "./directories.ts";
 import type { MachineState } from "./machine-state.ts";
 

@@ -9,7 +9,7 @@ import { keyFromSeed, keyIdOf, publicPartOf, SEED_BYTES } from "../../../core/ac
 import { formatToken, type Token, tokenIn } from "../../../core/access/token.ts";
 import { assert } from "../../../core/base/errors.ts";
 import { accountLabel, accountsOf, labelIn } from "../../../core/cluster/membership/machines.ts";
-import type { Account, ClusterMap } from "../../../core/wire/messages.ts";
+import type { Account, ClusterMap } from "../../../core/wire/generated/messages.ts";
 
 /** How long a new DataNode may take to join. After that, it is started with a new token. */
 const JOIN_MS = 3_600_000;

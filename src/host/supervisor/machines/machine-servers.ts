@@ -15,7 +15,7 @@ import { lineageErrorIn } from "../../../core/cluster/map/lineage.ts";
 import { standingOf } from "../../../core/cluster/map/standing.ts";
 import { parseQuorumSpec } from "../../../core/cluster/quorum/quorum-spec.ts";
 import { ZONE_CHARS_MAX } from "../../../core/limits.ts";
-import { type ClusterMap, Standing } from "../../../core/wire/messages.ts";
+import { type ClusterMap, Standing } from "../../../core/wire/generated/messages.ts";
 import { type ReadyLine, SECRET_ENV } from "../child-protocol.ts";
 import type { WaitingLog } from "../waiting-log.ts";
 import { type Directory, FURTHER_OFFSETS, isMember, type ServerDirectory } from "./directories.ts";

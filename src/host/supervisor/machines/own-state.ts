@@ -8,7 +8,7 @@ import { hostOf } from "../../../core/cluster/map/hosts.ts";
 import { NO_ADDRESS } from "../../../core/cluster/map/map.ts";
 import { standingOf } from "../../../core/cluster/map/standing.ts";
 import { hasSeveral } from "../../../core/cluster/map/supernodes.ts";
-import { type ClusterMap, Standing } from "../../../core/wire/messages.ts";
+import { type ClusterMap, Standing } from "../../../core/wire/generated/messages.ts";
 import { clusterIdsOf, type Directory, hasData, isMember } from "./directories.ts";
 import { LOCAL_MACHINE } from "./machine-list.ts";
 import type { MachineRecord } from "./machine-record.ts";

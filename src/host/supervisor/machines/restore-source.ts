@@ -6,7 +6,7 @@ import { asFailure } from "../../../core/base/failure.ts";
 import { isNewerMap } from "../../../core/cluster/map/map.ts";
 import { isRemovedMember, isSoleVoter, memberWith } from "../../../core/cluster/map/supernodes.ts";
 import { gapIn } from "../../../core/cluster/map/votes.ts";
-import type { ClusterMap } from "../../../core/wire/messages.ts";
+import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
 import { type ServerDirectory, storedMapOf } from "./directories.ts";
 import type { MachineOptions } from "./machine-options.ts";
 

@@ -9,7 +9,7 @@ import { shellCommand } from "../../../core/base/shell.ts";
 import { andList } from "../../../core/base/text.ts";
 import { type DiskProblem, formatDiskProblem } from "../../../core/cluster/health/disk-problem.ts";
 import { nodesOn } from "../../../core/cluster/membership/machines.ts";
-import type { ClusterMap } from "../../../core/wire/messages.ts";
+import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
 import type { MachineAnswer, MachineReport, Silence } from "./machine-port.ts";
 
 export interface OwnState {

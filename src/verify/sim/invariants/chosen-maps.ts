@@ -8,7 +8,7 @@
  * - P32: the first map of a member that goes on alone has configuration numbers that no other map had.
  */
 import { mapCodec } from "../../../core/wire/codec.ts";
-import type { ClusterMap } from "../../../core/wire/messages.ts";
+import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
 import type { Violations } from "../violation.ts";
 
 export class ChosenMaps {

@@ -12,7 +12,7 @@ import { formatBallot, sameBallot } from "../../../core/register/ballot.ts";
 import { isLive } from "../../../core/register/head.ts";
 import { holdingsOf, roleForRegister, roleIn } from "../../../core/register/holdings.ts";
 import { readableHead } from "../../../core/wire/codec.ts";
-import type { Head, ListEntry } from "../../../core/wire/messages.ts";
+import type { Head, ListEntry } from "../../../core/wire/generated/messages.ts";
 import type { Disk } from "../disk.ts";
 import type { DiskView } from "./disk-view.ts";
 import { validateStripe } from "./stored-stripes.ts";

@@ -7,7 +7,7 @@ import { type NodeNumber, nodeName } from "../../../core/base/ids.ts";
 import { joiningIn } from "../../../core/cluster/map/rebalance-plan.ts";
 import { FLAP_HOLD_MS, FLAPS_FREE, HEARTBEAT_MS } from "../../../core/limits.ts";
 import type { Clock } from "../../../core/ports.ts";
-import { type ClusterMap, type Node, NodeState } from "../../../core/wire/messages.ts";
+import { type ClusterMap, type Node, NodeState } from "../../../core/wire/generated/messages.ts";
 import type { Violations } from "../violation.ts";
 import type { DetectionObserver } from "../watched-super-node.ts";
 import type { DiskView } from "./disk-view.ts";

@@ -1,5 +1,5 @@
 /** What the invariants see of a simulated cluster. */
-import type { ClusterMap, Configuration } from "../../../core/wire/messages.ts";
+import type { ClusterMap, Configuration } from "../../../core/wire/generated/messages.ts";
 import type { Disk } from "../disk.ts";
 
 /** The current disks of the nodes. */

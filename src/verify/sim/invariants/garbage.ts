@@ -5,7 +5,7 @@ import type { AcceptWrite, NodeWrites } from "../../../core/datanode-ports.ts";
 import { compareBallots, formatBallot, highestBallot } from "../../../core/register/ballot.ts";
 import { absentHead } from "../../../core/register/head.ts";
 import { namedIn, roleForChunk } from "../../../core/register/holdings.ts";
-import type { Ballot, ClusterMap, Head, OperationId } from "../../../core/wire/messages.ts";
+import type { Ballot, ClusterMap, Head, OperationId } from "../../../core/wire/generated/messages.ts";
 import type { OwnedChunk } from "../../../core/wire/owned-chunk.ts";
 import { rowName } from "../../../core/wire/owned-chunk.ts";
 import type { Disk } from "../disk.ts";

@@ -15,7 +15,7 @@
 import { nodeName } from "../../../core/base/ids.ts";
 import type { NodeWrites } from "../../../core/datanode-ports.ts";
 import { mapCodec } from "../../../core/wire/codec.ts";
-import type { ClusterMap } from "../../../core/wire/messages.ts";
+import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
 import type { Disk } from "../disk.ts";
 import type { Violations } from "../violation.ts";
 

@@ -37,7 +37,7 @@ import type {
   OperationId,
   Request,
   Version,
-} from "../../../core/wire/messages.ts";
+} from "../../../core/wire/generated/messages.ts";
 import { type OwnedChunk, rowName } from "../../../core/wire/owned-chunk.ts";
 import type { Disk } from "../disk.ts";
 import type { Violations } from "../violation.ts";

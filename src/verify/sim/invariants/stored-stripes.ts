@@ -5,7 +5,7 @@ import { codeFor, isSameCode, shardHoldersOf } from "../../../core/cluster/capac
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../../core/cluster/map/map.ts";
 import { decodeData } from "../../../core/erasure/reed-solomon.ts";
 import { roleForChunk } from "../../../core/register/holdings.ts";
-import type { Stripe } from "../../../core/wire/messages.ts";
+import type { Stripe } from "../../../core/wire/generated/messages.ts";
 import {
   awaitsScrub,
   checksumOfShard,

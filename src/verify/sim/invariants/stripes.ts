@@ -17,7 +17,7 @@ import { chunkPartitionOf, configurationOf, isReplica, joinedWith, replicasOf } 
 import type { NodeWrites, StripeRow } from "../../../core/datanode-ports.ts";
 import { encodeStripe } from "../../../core/erasure/encode-stripe.ts";
 import type { Clock } from "../../../core/ports.ts";
-import type { Stripe } from "../../../core/wire/messages.ts";
+import type { Stripe } from "../../../core/wire/generated/messages.ts";
 import {
   awaitsScrub,
   chunkOfShard,

@@ -1,6 +1,6 @@
 /** Conditions under which operations may still have to wait after the faults. */
 import { placeable, standingOf } from "../../../core/cluster/map/standing.ts";
-import { NodeState, Standing } from "../../../core/wire/messages.ts";
+import { NodeState, Standing } from "../../../core/wire/generated/messages.ts";
 import type { DiskView } from "./disk-view.ts";
 
 /**

@@ -12,7 +12,7 @@ import { sleep } from "../../../core/base/concurrency/sleep.ts";
 import { codeOf, messageOf } from "../../../core/base/errors.ts";
 import { checkedQuorum } from "../../../core/cluster/quorum/quorum-spec.ts";
 import type { ControlConnection } from "../../../core/ports.ts";
-import type { ClusterMap, SetQuorumRequest } from "../../../core/wire/messages.ts";
+import type { ClusterMap, SetQuorumRequest } from "../../../core/wire/generated/messages.ts";
 import type { ClientHost, SimCluster } from "../cluster.ts";
 import type { ChosenMaps } from "../invariants/chosen-maps.ts";
 import { pick } from "../plan.ts";

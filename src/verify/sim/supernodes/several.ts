@@ -4,7 +4,7 @@
 import { assert, messageOf } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { memberWith, votersOf } from "../../../core/cluster/map/supernodes.ts";
-import { ListKind, type ListReply, NodeState } from "../../../core/wire/messages.ts";
+import { ListKind, type ListReply, NodeState } from "../../../core/wire/generated/messages.ts";
 import type { SimCluster } from "../cluster.ts";
 import type { ChosenMaps } from "../invariants/chosen-maps.ts";
 import { listingDifference } from "../invariants/convergence.ts";

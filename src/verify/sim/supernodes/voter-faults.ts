@@ -2,7 +2,7 @@
 import { codeOf, messageOf } from "../../../core/base/errors.ts";
 import { isNewerMap } from "../../../core/cluster/map/map.ts";
 import { isMajority, memberWith, SUPERNODES_MAX, superNodeName, votersOf } from "../../../core/cluster/map/supernodes.ts";
-import type { ClusterMap } from "../../../core/wire/messages.ts";
+import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
 import type { SimCluster, SuperHost } from "../cluster.ts";
 import type { ChosenMaps } from "../invariants/chosen-maps.ts";
 import type { Heal, Inject, NetworkFaults } from "../network-faults.ts";

@@ -8,7 +8,7 @@ import { checksumOf } from "../../../../src/core/base/checksum.ts";
 import type { AcceptWrite } from "../../../../src/core/datanode-ports.ts";
 import { NO_VERSION } from "../../../../src/core/register/head.ts";
 import { headCodec } from "../../../../src/core/wire/codec.ts";
-import type { ClusterMap, Version } from "../../../../src/core/wire/messages.ts";
+import type { ClusterMap, Version } from "../../../../src/core/wire/generated/messages.ts";
 import { acceptOf, NODE_MAP } from "../../conformance/node-writes.ts";
 
 export const ONLY_DISK: ClusterMap = { ...NODE_MAP, nodes: NODE_MAP.nodes.slice(0, 1) };

@@ -15,7 +15,7 @@ import { QdfsError } from "../../../../src/core/base/errors.ts";
 import { MESSAGE_BYTES_MAX } from "../../../../src/core/limits.ts";
 import type { SessionHandler } from "../../../../src/core/ports.ts";
 import { batchCodec } from "../../../../src/core/wire/codec.ts";
-import type { AnswerBody } from "../../../../src/core/wire/messages.ts";
+import type { AnswerBody } from "../../../../src/core/wire/generated/messages.ts";
 import { LONG } from "../../../support/long.ts";
 import { HANG_MS, until } from "../../../support/patience.ts";
 import { codeFrom } from "../../../support/refusal.ts";

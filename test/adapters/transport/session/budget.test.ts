@@ -9,7 +9,7 @@ import { QdfsError } from "../../../../src/core/base/errors.ts";
 import { CONNECT_MS, INLINE_BYTES_MAX, SESSION_BUFFER_BYTES_MAX } from "../../../../src/core/limits.ts";
 import type { Caller } from "../../../../src/core/ports.ts";
 import { batchCodec } from "../../../../src/core/wire/codec.ts";
-import type { AnswerBody, RequestBody } from "../../../../src/core/wire/messages.ts";
+import type { AnswerBody, RequestBody } from "../../../../src/core/wire/generated/messages.ts";
 import { heldOf, readOf, serviceOf } from "../../conformance/session.ts";
 
 const HELLO = batchCodec.encode({ counter: 1, hello: { clusterId: "here", node: 0, version: "" } });

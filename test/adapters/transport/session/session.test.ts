@@ -3,7 +3,7 @@ import { WebSocketSessionDialer } from "../../../../src/adapters/transport/http/
 import { secureLink } from "../../../../src/adapters/transport/links.ts";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
 import type { DiskWitness, Gate, LamportCounter, Runtime, SessionDialer } from "../../../../src/core/ports.ts";
-import type { Hello } from "../../../../src/core/wire/messages.ts";
+import type { Hello } from "../../../../src/core/wire/generated/messages.ts";
 import { LONG } from "../../../support/long.ts";
 import { HANG_MS } from "../../../support/patience.ts";
 import { readOf, type SessionWorld, serviceOf, sessionConformance, TestCounter } from "../../conformance/session.ts";

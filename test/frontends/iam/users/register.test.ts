@@ -10,7 +10,7 @@ import { USERS_ACCOUNT } from "../../../../src/core/cluster/accounts.ts";
 import { hasFeature } from "../../../../src/core/cluster/levels/features.ts";
 import { policyFindings } from "../../../../src/core/doctor/policies.ts";
 import { USERS_KNOWN_MS } from "../../../../src/core/limits.ts";
-import { SecurityMode } from "../../../../src/core/wire/messages.ts";
+import { SecurityMode } from "../../../../src/core/wire/generated/messages.ts";
 import { S3Keys } from "../../../../src/frontends/iam/keys/s3-keys.ts";
 import {
   createS3Key,

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { serveUpS3 } from "../../../../src/cli/serve/up-s3.ts";
 import { policyFindings } from "../../../../src/core/doctor/policies.ts";
-import { SecurityMode } from "../../../../src/core/wire/messages.ts";
+import { SecurityMode } from "../../../../src/core/wire/generated/messages.ts";
 import { S3Keys } from "../../../../src/frontends/iam/keys/s3-keys.ts";
 import { lapsedPolicies } from "../../../../src/frontends/iam/policy/authors.ts";
 import { LONG } from "../../../support/long.ts";

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { defaultSettings } from "../../../../src/core/bucket-settings/settings.ts";
 import { LOCK } from "../../../../src/core/cluster/retention/locks.ts";
-import { Kind } from "../../../../src/core/wire/messages.ts";
+import { Kind } from "../../../../src/core/wire/generated/messages.ts";
 import { originHeaders } from "../../../../src/frontends/s3-protocol/attributes.ts";
 import { planFile } from "../../../../src/host/backup/restore/plan-file.ts";
 

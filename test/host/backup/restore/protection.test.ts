@@ -1,7 +1,7 @@
 /** A restore notices each way in which files would be less protected than they were in the saved store. */
 import { expect, test } from "bun:test";
 import { defaultSettings } from "../../../../src/core/bucket-settings/settings.ts";
-import { SecurityMode } from "../../../../src/core/wire/messages.ts";
+import { SecurityMode } from "../../../../src/core/wire/generated/messages.ts";
 import { Policies } from "../../../../src/frontends/iam/policy/policies.ts";
 import { addUser, attachPolicies, putPolicy } from "../../../../src/frontends/iam/users/changes.ts";
 import { lostProtection } from "../../../../src/host/backup/restore/findings.ts";

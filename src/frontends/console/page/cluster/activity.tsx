@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { formatCount, formatDuration, formatMany, formatSize } from "../../../../core/base/units.ts";
 import { badCopies } from "../../../../core/views/copies.ts";
-import type { ClusterEvent } from "../../../../core/wire/messages.ts";
+import type { ClusterEvent } from "../../../../core/wire/generated/messages.ts";
 import type { Moves, Node, Scrub, Severity, Status } from "../../models/model.ts";
 import { Gauge, Mark } from "../common/parts.tsx";
 import { ask, useAnswer } from "../common/server.ts";

@@ -3,7 +3,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { nodeName } from "../../../../core/base/ids.ts";
 import { formatCount } from "../../../../core/base/units.ts";
 import { chartSvg, type Frame } from "../../../../core/views/chart.ts";
-import type { ClusterEvent, HistoryReply, Series } from "../../../../core/wire/messages.ts";
+import type { ClusterEvent, HistoryReply, Series } from "../../../../core/wire/generated/messages.ts";
 import { ask, type Query, useAnswer } from "../common/server.ts";
 import { timeOfDay } from "../common/times.ts";
 

@@ -4,7 +4,7 @@
  * absent list is an empty array, and an absent sub-message is null, or undefined if it belongs to a oneof. A message to be
  * encoded may leave out the optional fields.
  */
-import type { AccessRole, NodeNumber, Path } from "../base/ids.ts";
+import type { AccessRole, NodeNumber, Path } from "../../base/ids.ts";
 
 /** Identifies one operation of one client. All attempts carry the same id (P12). */
 export interface OperationId {
