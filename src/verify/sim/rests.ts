@@ -17,8 +17,11 @@ const SETTLING_MS = FLAP_HOLD_MS_MAX + 6 * REST_AFTER_MS;
 const WAKING_MS = 1_500;
 const NOTICED_MS = 10_000;
 const RETURN_MS = 20_000;
-/** The wake-up of one DataNode is lost by cutting it off from the leader for this long. */
-const CUT_MS = 50;
+/**
+ * The wake-up of one DataNode is lost by cutting the link while the leader sends it. A longer cut could also lose the answer to a
+ * heartbeat, and that makes a DataNode suspect with or without a rest.
+ */
+const CUT_MS = 0.001;
 
 export class Rests {
   readonly #cluster: SimCluster;
