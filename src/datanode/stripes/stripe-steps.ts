@@ -327,6 +327,8 @@ export class StripeSteps {
     try {
       return await holders.readToStore(row.chunk, stripe);
     } catch (error) {
+      // Holders delete the shards of a former replica, which may not have heard yet that the partition has left it.
+      if (codeOf(error) === "CORRUPT" && !chunks.bad.has(row.chunk)) await this.#parts.maps.seekNewer();
       if (codeOf(error) === "CORRUPT" && stripeRecords.of(row.chunk)?.hasCopy === false)
         chunks.bad.add(row, `fewer than ${stripe.k} of its shards are left`);
       throw error;

@@ -24,3 +24,6 @@ test.if(LONG)(`${SEEDS} seeds of all recipes hold`, async () => {
   const failed = (await Promise.allSettled(sweeps)).filter((sweep) => sweep.status === "rejected");
   expect(failed.map(({ reason }) => String(reason))).toEqual([]);
 });
+
+test("a drained DataNode with an old map raises no alarm about the shards that were collected", () =>
+  expectClean({ seed: 11_602_620, recipe: "all" }));
