@@ -35,7 +35,7 @@ message Whole {
   string role = 7;    // @Role|""
   oneof choice { Part one = 8; }
 }`);
-  expect(types).toContain('import type { NodeNumber, Path, Role } from "../base/ids.ts";');
+  expect(types).toContain('import type { NodeNumber, Path, Role } from "../../base/ids.ts";');
   expect(types).toContain(`/** Waits for \`waitMs\`. */
 export interface Whole {
   readonly path: Path;
