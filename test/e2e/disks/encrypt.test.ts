@@ -172,7 +172,10 @@ test.if(LONG)("four disks with direct shards are converted together, and get no 
   renameSync(directories[3], `${keyFile}-disk`);
   mkdirSync(directories[3]);
   expect(await encrypt()).toMatchObject(failure(2, "--skip-missing"));
-  expect(await encrypt("--skip-missing")).toMatchObject(failure(0, `${directories[3]} is missing, and was skipped`));
+  const skipping = await encrypt("--skip-missing");
+  expect(skipping).toMatchObject(failure(0, `${directories[3]} is missing, and was skipped`));
+  expect(skipping.stdout).toContain("a skipped one may still hold readable data");
+  expect((await encrypt("--skip-missing", "--json")).stdout).toContain('"isComplete":false');
   renameSync(`${keyFile}-disk`, directories[3]);
   await expect(store.start({ flags }).ready).rejects.toThrow("is partly encrypted");
   expect(await encryptWith(join(top, "d{1...4}"), "--key-file", keyFile)).toMatchObject({ exit: 0 });

@@ -74,18 +74,24 @@ export class EncryptCommand extends QdfsCommand {
     const readable = store.readableFiles();
     for (const path of readable) output.warning(`${path} is not converted, and may be readable`, { readable: path });
     if (store.hasMinioFiles) output.notice(MINIO_FILES);
-    const summary = { dryRun, sizeBytes, readable, missing: store.missing, isComplete: !dryRun && readable.length === 0 };
+    const { missing } = store;
+    const summary = { dryRun, sizeBytes, readable, missing, isComplete: !dryRun && readable.length + missing.length === 0 };
     if (dryRun) {
       output.row(summary, "There is enough room. Nothing was changed");
       return Exit.DONE;
     }
     const start = `Start the server with ${kms ? `the same ${kms.variable}` : shellCommand`--encrypt --key-file ${current}`}`;
-    const outcome = summary.isComplete
-      ? "Everything is encrypted"
-      : "Some files are NOT encrypted. Delete those that you no longer need, or move them to a safe place";
+    const outcome = describeOutcome(readable, missing);
     output.row({ ...summary, note: OLD_BYTES }, `${outcome}. ${start}, and keep a copy of that key.\n${OLD_BYTES}.`);
-    return summary.isComplete ? Exit.DONE : Exit.PRECONDITION;
+    return readable.length === 0 ? Exit.DONE : Exit.PRECONDITION;
   }
+}
+
+function describeOutcome(readable: readonly string[], missing: readonly string[]): string {
+  if (readable.length > 0)
+    return "Some files are NOT encrypted. Delete those that you no longer need, or move them to a safe place";
+  if (missing.length > 0) return "The disks that were found are encrypted, but a skipped one may still hold readable data";
+  return "Everything is encrypted";
 }
 
 function describe({ dataDir, found, sizeBytes }: ServerPlan, dryRun: boolean): string {
