@@ -133,6 +133,7 @@ test.if(LONG)("obstacles stop the move before anything is copied, and --leave-ou
     deletedObjects: 1,
     keptObjects: 3,
     withoutCopy: 0,
+    examplesWithoutCopy: [],
     notRedundant: 0,
     fetched: 0,
     areRecordsKept: true,
