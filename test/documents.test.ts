@@ -76,6 +76,10 @@ test("every file and script that a document names exists", () => {
   expect(read("README.md")).toContain("npm test"); // what .ci/run runs
 });
 
+test("the README's picture shows this version; `npm run picture` takes a new one", () => {
+  expect(read("README.md")).toContain(`](docs/pictures/console-${JSON.parse(read("package.json")).version}.png)`);
+});
+
 test("no document keeps a diary", () => {
   // The descriptions of flags have dates as examples.
   const written = DOCUMENTS.filter((document) => document !== "docs/reference/commands.md");

@@ -1,6 +1,8 @@
 /** `npm run picture`: takes the README's screenshot of the object browser, from a real cluster with sample files. */
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { chromium } from "playwright-core";
+import { VERSION } from "../core/base/version.ts";
 import { LocalCluster } from "./local-cluster.ts";
 import { BINARY, ROOT } from "./repository.ts";
 
@@ -46,4 +48,13 @@ const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, col
 await page.goto(`${origin}/#/file/marketing/poster.svg`);
 for (const text of ["2 versions", "312 KiB", "3 of 3"]) await page.getByText(text, { exact: true }).first().waitFor();
 await page.evaluate('document.querySelector("img.preview").decode()');
-await page.screenshot({ path: join(ROOT, "docs/pictures/page.png") });
+const screenshot = await page.screenshot();
+
+// The picture shows the version, so its name has the version too, and a test fails if that is not the current one.
+const [picture, readme] = [`docs/pictures/console-${VERSION}.png`, join(ROOT, "README.md")];
+const text = readFileSync(readme, "utf8").replace(/docs\/pictures\/console-[^)]+/, (previous) => {
+  rmSync(join(ROOT, previous), { force: true });
+  return picture;
+});
+writeFileSync(join(ROOT, picture), screenshot);
+writeFileSync(readme, text);

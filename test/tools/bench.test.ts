@@ -77,6 +77,20 @@ test("a row of the README is refused with fewer than five rounds, or with rounds
   }
 });
 
+test("the README quotes the performance page", () => {
+  expect(partOf(read("README.md"), partName("npm run bench"))).toEqual(headlinesOf(read(PERFORMANCE_PAGE)));
+});
+
+test("the README shows CPU times with a ratio above 1 if qdfs takes less, and never leaves one out", () => {
+  const withIdle = (...lines) => withPart(read(PERFORMANCE_PAGE), partName("idle"), lines);
+  const rows = ["| no client: qdfs | 0.2 | 1,000 |", "| no client: MinIO | 0.5 | 100 |"];
+  expect(headlinesOf(withIdle("|  | 1 disk | 4 disks |", ...rows)).filter((line) => line.startsWith("| idle server"))).toEqual([
+    "| idle server with 1 disk: % of a core | 0.2 | 0.5 | 2.5 |",
+    "| idle server with 4 disks: % of a core | 1,000 | 100 | 0.1 |",
+  ]);
+  expect(() => headlinesOf(withIdle("|  | 1 disk | 5 disks |", ...rows))).toThrow('"4 disks"');
+});
+
 test("flags can lengthen the rows of the README, but shorten only the others", () => {
   const schedule = (rounds: number, seconds: number) => scheduleOf("container", { rounds, seconds, quick: false });
   expect(schedule(1, 0.5)(HEADLINE)).toEqual({ rounds: 5, seconds: 3 });

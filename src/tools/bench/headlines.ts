@@ -1,4 +1,4 @@
-/** The rows that the README quotes from the performance page. They are measured for longer than the others. */
+/** The rows that the README quotes from the performance page. Its rates are measured for longer than the others. */
 import { type Block, markdownTable, partOf } from "../markdown.ts";
 import { COMPARED, LONG_ROUNDS, type Rounds } from "./figures.ts";
 import { partName } from "./section.ts";
@@ -6,17 +6,52 @@ import { partName } from "./section.ts";
 /** The README shows these rows, whatever their result. */
 const HEADLINES = [
   { section: "container", where: "one server", rows: /^(put|get) (4 KiB, 32|64 MiB, 2)/ },
-  { section: "four-disks", where: "one server with four disks", rows: /^(put|get) 32 MiB/ },
-  { section: "hdd", where: "one server on a modelled hard disk", rows: /^put 100 KiB, 32/ },
+  { section: "four-disks", where: "one server with four disks", rows: /^(put|get) 32 MiB|^with 2\+2.*put/ },
+  { section: "hdd", where: "one server on a modelled hard disk", rows: /^put (100 KiB, 32|128 MiB in parts)|^cold get 128/ },
   { section: "recopy", where: "one server on modelled hard disks", rows: /^rebuild beside/ },
   { section: "cluster", where: "three machines", rows: /^(put|get) (4 KiB, 32|32 MiB)|^with TLS.*put/ },
 ] as const;
+
+/** The README shows these CPU times after the rates. Each store's figure is a cell of a table, named by its row and column. */
+const CPU_TIMES: readonly CpuTime[] = [
+  ...["three copies", "direct shards", "erasure code"].map(
+    (layout): CpuTime => ({
+      title: `four disks: CPU ms for a put of 32 MiB, ${layout === "erasure code" ? "encoded in the background" : layout}`,
+      section: "layouts",
+      qdfs: ["4 disks: put 32 MiB, CPU ms", layout],
+      minio: ["4 disks: put 32 MiB, CPU ms", "MinIO"],
+    }),
+  ),
+  ...["1 disk", "4 disks"].map(
+    (disks): CpuTime => ({
+      title: `idle server with ${disks}: % of a core`,
+      section: "idle",
+      qdfs: ["no client: qdfs", disks],
+      minio: ["no client: MinIO", disks],
+    }),
+  ),
+  {
+    title: "three idle machines: % of a core",
+    section: "cluster",
+    qdfs: ["CPU usage when idle, % of one core", "qdfs"],
+    minio: ["CPU usage when idle, % of one core", "MinIO"],
+  },
+];
+
+type Cell = readonly [row: string, column: string];
+
+interface CpuTime {
+  readonly title: string;
+  readonly section: string;
+  readonly qdfs: Cell;
+  readonly minio: Cell;
+}
 
 /** Says how long the row with this title is measured. */
 export type Schedule = (row: string) => Rounds;
 
 export function hasHeadlines(section: string): boolean {
-  return HEADLINES.some((one) => one.section === section);
+  return [...HEADLINES, ...CPU_TIMES].some((one) => one.section === section);
 }
 
 function isHeadline(section: string, row: string): boolean {
@@ -29,10 +64,12 @@ export function scheduleOf(section: string, { rounds, seconds, quick }: Rounds &
   return (row) => (isHeadline(section, row) && !quick ? long : { rounds, seconds });
 }
 
+const cellsOf = (line: string): string[] => line.slice(2, -2).split(" | ");
+
 /** Only a ratio from long rounds has a range. */
 function rowsOf(page: string, section: string): readonly { title: string; figures: string[]; hasRange: boolean }[] {
   return partOf(page, partName(section)).flatMap((line) => {
-    const [title = "", ...figures] = line.slice(2, -2).split(" | ", 1 + COMPARED.length);
+    const [title = "", ...figures] = cellsOf(line).slice(0, 1 + COMPARED.length);
     return isHeadline(section, title) ? { title, figures, hasRange: figures.at(-1)?.endsWith(")") === true } : [];
   });
 }
@@ -45,12 +82,28 @@ export function requireLongRounds(page: string, section: string): void {
   throw new Error(`the README needs ${rounds} rounds of at least ${seconds} seconds for "${short.title}"; use more data`);
 }
 
+/** @throws Error if no table of the section has this cell */
+function figureAt(page: string, section: string, [row, column]: Cell): string {
+  let columns: readonly string[] = [];
+  for (const cells of partOf(page, partName(section)).map(cellsOf)) {
+    if (cells[0] === "") columns = cells;
+    const figure = cells[0] === row ? cells[columns.indexOf(column)] : undefined;
+    if (figure !== undefined) return figure;
+  }
+  throw new Error(`the README needs the column "${column}" of the row "${row}" in the section ${section}`);
+}
+
+function cpuRowOf(page: string, { title, section, qdfs, minio }: CpuTime): readonly string[] {
+  const [ours, theirs] = [figureAt(page, section, qdfs), figureAt(page, section, minio)];
+  const numberOf = (figure: string): number => Number(figure.replaceAll(",", ""));
+  return [title, ours, theirs, (numberOf(theirs) / numberOf(ours)).toFixed(1)];
+}
+
 export function headlinesOf(page: string): Block {
   const rows = HEADLINES.flatMap(({ section, where }) =>
     rowsOf(page, section)
       .filter(({ hasRange }) => hasRange)
       .map(({ title, figures }) => [`${where}: ${title}`, ...figures]),
   );
-  const cores = /The machine had (\d+ cores)/.exec(page.replaceAll("\n", " "))?.[1];
-  return markdownTable([`through S3, with all servers and the client on one computer with ${cores}`, ...COMPARED], rows);
+  return markdownTable(["through S3", ...COMPARED], [...rows, ...CPU_TIMES.map((row) => cpuRowOf(page, row))]);
 }

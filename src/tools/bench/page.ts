@@ -14,14 +14,19 @@ import type { Program } from "./store.ts";
 
 export const PERFORMANCE_PAGE = "docs/reference/performance.md";
 
-/** Says how to repeat a measurement, and what it ran on. `dir` is on the disk that it used. */
+/**
+ * Says how to repeat a measurement. `dir` is on the disk that it used. The caption names the machine only if it is not the one
+ * that the performance page describes.
+ */
 export async function captionOf(command: string, programs: readonly Program[], dir: string): Promise<Block> {
   const { cores, processor, memoryBytes, fileSystem, flushMs } = await describeMachine(dir);
   const names = [`qdfs ${/\d+\.\d+\.\d+/.exec(run([BINARY, "--version"]))?.[0]}`];
   for (const program of programs) names.push(`${program.name} ${await versionOf(program, await executableOf(program, say))}`);
-  return wrap(`\`${command}\` measured these figures with ${new Intl.ListFormat("en-GB").format(names)}. The machine had ${cores}
-    cores (${processor}), ${formatRoundSize(memoryBytes)} of memory, and a disk with ${fileSystem} that flushes in
-    ${formatFigure(flushMs)} ms.`);
+  const machine = `${cores} cores (${processor}), ${formatRoundSize(memoryBytes)} of memory, and a disk with ${fileSystem}`;
+  const [introduction = ""] = readFileSync(join(ROOT, PERFORMANCE_PAGE), "utf8").split("\n## ");
+  const isUsual = introduction.replaceAll("\n", " ").includes(machine);
+  return wrap(`Measured by \`${command}\` with ${new Intl.ListFormat("en-GB").format(names)}.
+    ${isUsual ? "" : `The machine had ${machine} that flushes in ${formatFigure(flushMs)} ms.`}`);
 }
 
 /** Replaces the tables of one section, and updates the README if it quotes them. */

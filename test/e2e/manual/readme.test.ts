@@ -66,8 +66,9 @@ function carelessReader(name: string, blocks: readonly string[]): string {
 
 test.if(canRun && LONG)("README.md works from top to bottom, and typing it again elsewhere harms no file", async () => {
   if (Bun.which("aws") === null) await installClients();
-  // start.test.ts types the last block, which needs three machines.
-  expect(blocksOf(README)).toEqual(["start", "example", "failure", "stop", "more", "install", "machines"]);
+  // start.test.ts types the last two blocks: the first as a part of its guide, and the second on three machines.
+  expect(blocksOf(README)).toEqual(["start", "example", "failure", "stop", "more", "install", "server", "machines"]);
+  expect(block(README, "server")).toBe(block("docs/start/one-machine.md", "server"));
   const type = (name: string): string => recorded(name, readme(name));
   const store = `qdfs put -r "$ROOT/docs" /kept`;
   const verify = `qdfs get -r /kept ~/kept; diff -r "$ROOT/docs" ~/kept; rm -r ~/kept`;

@@ -180,16 +180,18 @@ function largeRows(sizeBytes: number): readonly Row[] {
     { qdfs: 0, MinIO: 0 },
     { qdfs: 0, MinIO: 0 },
   ];
+  const rowOf = (title: string, request: (server: Server) => Promise<unknown>): Row => ({
+    title: `${title}, MiB/s`,
+    run: (server, durationMs) => repeat(mib, durationMs, () => request(server)),
+  });
   return [
-    { title: `put ${size}, MiB/s`, run: ({ client, name }) => once(mib, () => client.put(`large-${written[name]++}`, content)) },
+    rowOf(`put ${size}`, ({ client, name }) => client.put(`large-${written[name]++}`, content)),
+    rowOf(`put ${size} in parts of ${formatRoundSize(PART_BYTES)}`, ({ client, name }) =>
+      client.putInParts(`large-${written[name]++}`, content, PART_BYTES),
+    ),
     {
-      title: `put ${size} in parts of ${formatRoundSize(PART_BYTES)}, MiB/s`,
-      run: ({ client, name }) => once(mib, () => client.putInParts(`large-${written[name]++}`, content, PART_BYTES)),
-    },
-    {
-      title: `cold get ${size}, MiB/s`,
+      ...rowOf(`cold get ${size}`, ({ client, name }) => client.download(`large-${read[name]++ % written[name]}`)),
       before: evict,
-      run: ({ client, name }) => once(mib, () => client.download(`large-${read[name]++}`)),
     },
   ];
 }
@@ -203,15 +205,21 @@ function listingRow(objects: number): Row {
       await evict(server);
     },
     run: ({ client }) =>
-      once(objects, async () => {
+      repeat(objects, 0, async () => {
         const { count } = await client.listPage({ prefix: `${PREFIX}listed/` });
         if (count !== objects) throw new Error(`the listing has ${count} of ${objects} objects`);
       }),
   };
 }
 
-async function once(units: number, request: () => Promise<unknown>): Promise<Outcome> {
-  return { rate: (1000 * units) / (await measureTime(request)).tookMs, requests: 1 };
+/** Sends one request after the other until the time has passed, and at least one. Each request counts as `units`. */
+async function repeat(units: number, durationMs: number, request: () => Promise<unknown>): Promise<Outcome> {
+  let [requests, totalMs] = [0, 0];
+  do {
+    totalMs += (await measureTime(request)).tookMs;
+    requests += 1;
+  } while (totalMs < durationMs);
+  return { rate: (1000 * units * requests) / totalMs, requests };
 }
 
 async function evict({ path }: Server): Promise<void> {

@@ -6,7 +6,6 @@ import type { FileAccess } from "../../../client/file-access.ts";
 import { formatRoundSize } from "../../../core/base/units.ts";
 import { KIB, MIB } from "../../../core/limits.ts";
 import { connectFiles } from "../../../frontends/files-service/connect.ts";
-import { ProxyNetwork } from "../../../verify/chaos/processes/proxy-network.ts";
 import { endWithThisProcess } from "../../children.ts";
 import type { Block } from "../../markdown.ts";
 import { BINARY, ROOT } from "../../repository.ts";
@@ -24,7 +23,6 @@ const GRPCIO_VERSION = "1.76.0";
 /** The file that shows whether memory grows is this many times as large as that of the rounds. */
 const LARGE_FACTOR = 8;
 const SAMPLE_MS = 20;
-const ROUND_TRIP_MS = 20;
 
 interface Command {
   readonly name: string;
@@ -43,35 +41,6 @@ export const grpc: Section<"rounds" | "seconds" | "mib"> = {
     await measureCommands(scratch, rounds, mib),
   ],
 };
-
-export const distance: Section<"rounds" | "mib"> = {
-  summary: `uploads beside downloads with --grpc, at a round trip of ${ROUND_TRIP_MS} ms`,
-  defaults: { rounds: 3, mib: 128 },
-  programs: [],
-  measure: async (scratch, { rounds, mib }) => [await measureWithDelay(scratch, rounds, mib)],
-};
-
-async function measureWithDelay({ setupOf, cleanup, data }: Scratch, rounds: number, mib: number): Promise<Block> {
-  const { address, env } = await startServers(setupOf("delay", BINARY, cleanup), 1);
-  const network = new ProxyNetwork(() => undefined);
-  cleanup.defer(() => network.close());
-  network.delay(() => true, ROUND_TRIP_MS / 2);
-  const distant = { ...env, QDFS_SUPERNODE: await network.open({ server: "sn-1", target: () => address }) };
-  const [source, copy] = [join(data, "source"), join(data, "copy")];
-  appendRandom(source, mib);
-  const figures = new Figures();
-  const title = `${formatRoundSize(mib * MIB)} with \`--grpc\`, round trip of ${ROUND_TRIP_MS} ms`;
-  for (let round = 0; round < rounds; round++) {
-    const put = await timeCommand([...OVER_GRPC.words("put"), source, `/${round}`], distant);
-    const get = await timeCommand([...OVER_GRPC.words("get"), `/${round}`, copy], distant);
-    run(["cmp", source, copy]);
-    rmSync(copy);
-    figures.note(title, "put, MiB/s", mib / put.seconds);
-    figures.note(title, "get, MiB/s", mib / get.seconds);
-    figures.note(title, "put ÷ get", get.seconds / put.seconds);
-  }
-  return figures.table();
-}
 
 async function measureLoads({ setupOf, cleanup }: Scratch, rounds: number, durationMs: number): Promise<Block> {
   await using own = cleanup.use(new AsyncDisposableStack());

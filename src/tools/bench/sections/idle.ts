@@ -51,7 +51,6 @@ export const idle: Section = {
   summary: "the CPU time of an idle server beside MinIO",
   defaults: {},
   programs: [MINIO],
-  page: "docs/operations/resting.md",
   async measure({ setupOf, cleanup }, { quick }) {
     const receiver = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => new Response() });
     cleanup.defer(() => receiver.stop(true));

@@ -4,10 +4,8 @@ import { cluster } from "./cluster.ts";
 import { container } from "./container.ts";
 import { customerKeys } from "./customer-keys.ts";
 import { hdd, ssd } from "./disks.ts";
-import { erasure } from "./erasure.ts";
 import { failover } from "./failover.ts";
-import { distance, grpc } from "./grpc.ts";
-import { history } from "./history.ts";
+import { grpc } from "./grpc.ts";
 import { idle } from "./idle.ts";
 import { jobs } from "./jobs.ts";
 import { fourDisks, layouts } from "./layouts.ts";
@@ -15,9 +13,8 @@ import { memory } from "./memory.ts";
 import { migration } from "./migration.ts";
 import { mirror } from "./mirror.ts";
 import { mounts } from "./mounts.ts";
-import { provisioning } from "./provisioning.ts";
 import { rebuild, recopy } from "./rebuild.ts";
-import { library, stores } from "./stores.ts";
+import { stores } from "./stores.ts";
 import { switchOver } from "./switch.ts";
 import { threads } from "./threads.ts";
 
@@ -28,19 +25,14 @@ export const SECTIONS: ReadonlyMap<string, Section> = new Map<string, Section>(
     ssd,
     cluster,
     jobs,
-    provisioning,
     stores,
-    library,
     grpc,
-    distance,
-    erasure,
     layouts,
     "four-disks": fourDisks,
     idle,
     recopy,
     rebuild,
     memory,
-    history,
     mirror,
     mounts,
     failover,

@@ -57,7 +57,7 @@ export const layouts: Section<"seconds" | "mib"> = {
   },
 };
 
-/** Both stores have their default layout. */
+/** MinIO has its default code, 2+2. qdfs has its default of three copies, and then the same code. */
 export const fourDisks: Section<"rounds" | "seconds"> = {
   summary: "the speed of one server with four disks beside MinIO",
   defaults: { rounds: 3, seconds: 1 },
@@ -65,13 +65,25 @@ export const fourDisks: Section<"rounds" | "seconds"> = {
   async measure({ setupOf, cleanup, data }, settings) {
     const [shape] = SERVERS;
     const loads = putAndGet(32 * MIB, 2);
-    const sides = [
-      { ...(await startQdfs(setupOf("qdfs", BINARY, cleanup), shape, "three copies")), name: "qdfs" },
-      { ...(await startMinio(setupOf("MinIO", await executableOf(MINIO, say), cleanup), shape.disks)), name: "MinIO" },
-    ];
-    for (const { client } of sides) await prepare(client, loads);
     const comparison = new Comparison(data, scheduleOf("four-disks", settings));
-    await comparison.measure(sides, loads);
+    const minio = await startMinio(setupOf("MinIO", await executableOf(MINIO, say), cleanup), shape.disks);
+    await prepare(minio.client, loads);
+    for (const [layout, condition] of [
+      ["three copies", ""],
+      ["direct shards", "with 2+2 and direct shards, "],
+    ] as const) {
+      await using own = cleanup.use(new AsyncDisposableStack());
+      const qdfs = await startQdfs(setupOf(layout.replaceAll(" ", "-"), BINARY, own), shape, layout);
+      await prepare(qdfs.client, loads);
+      await comparison.measure(
+        [
+          { ...qdfs, name: "qdfs" },
+          { ...minio, name: "MinIO" },
+        ],
+        loads,
+        condition,
+      );
+    }
     return [comparison.table()];
   },
 };

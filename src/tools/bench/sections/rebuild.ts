@@ -10,7 +10,6 @@ import type { Scratch } from "../scratch.ts";
 import { type Section, say } from "../section.ts";
 import { waitUntil } from "../store.ts";
 import { MINIO } from "../stores/minio.ts";
-import { CODE } from "../stores/qdfs.ts";
 import { type Code, type ServerWithDisks, startMinioWithDisks, startQdfsWithDisks } from "../stores/several-disks.ts";
 
 const LARGE_BYTES = 32 * MIB;
@@ -59,7 +58,7 @@ export const rebuild: Section<"rounds" | "mib"> = {
   defaults: { rounds: 3, mib: 256 },
   programs: [MINIO],
   async measure(scratch, { rounds, mib }) {
-    const layout = { code: CODE, disk: SLOWED_HARD_DISK, lostBytes: mib * MIB, objectBytes: LARGE_BYTES };
+    const layout = { code: { k: 4, m: 2 }, disk: SLOWED_HARD_DISK, lostBytes: mib * MIB, objectBytes: LARGE_BYTES };
     const rebuilds = new Rebuilds(scratch);
     await rebuilds.measure(layout, [{ title: "rebuild with 4+2, MiB/s", rounds }]);
     return [rebuilds.table()];

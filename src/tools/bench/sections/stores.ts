@@ -9,12 +9,12 @@ import { diskBytes, flushFileSystem, memoryMib } from "../machine.ts";
 import { executableOf } from "../programs.ts";
 import { type Section, say } from "../section.ts";
 import type { Cluster, Store } from "../store.ts";
-import { etcd } from "../stores/etcd.ts";
 import { garage, garageWithFsync } from "../stores/garage.ts";
-import { qdfsThroughS3, qdfsWithLibrary } from "../stores/qdfs.ts";
+import { qdfsThroughS3 } from "../stores/qdfs.ts";
 import { seaweedfs } from "../stores/seaweedfs.ts";
 
-const SMALL_LOADS = [putAndGet(4 * KIB, 1), putAndGet(4 * KIB, 32)].flat();
+const STORES: readonly Store[] = [qdfsThroughS3, seaweedfs, garage, garageWithFsync];
+const LOADS = [putAndGet(4 * KIB, 1), putAndGet(4 * KIB, 32), putAndGet(MIB, 8)].flat();
 const IDLE_MS = 2_000;
 /** A node stays killed or frozen for this long. */
 const AWAY_MS = 3_000;
@@ -26,37 +26,27 @@ interface Competitor extends Cluster {
   failed: number;
 }
 
-export const stores = sectionOf(
-  "three copies beside SeaweedFS and Garage",
-  [qdfsThroughS3, seaweedfs, garage, garageWithFsync],
-  [...SMALL_LOADS, ...putAndGet(MIB, 8)],
-);
-
-export const library = sectionOf("the client library beside etcd", [qdfsWithLibrary, etcd], SMALL_LOADS);
-
-function sectionOf(summary: string, compared: readonly Store[], loads: readonly Load[]): Section<"rounds" | "seconds"> {
-  return {
-    summary,
-    defaults: { rounds: 3, seconds: 1 },
-    programs: [...new Set(compared.flatMap(({ program }) => program ?? []))],
-    async measure({ setupOf, cleanup }, { rounds, seconds, quick }) {
-      const all: Competitor[] = [];
-      for (const { name, program, start } of compared) {
-        say(`starting ${name}`);
-        const setup = setupOf(name.replaceAll(" ", "-"), program ? await executableOf(program, say) : BINARY, cleanup);
-        all.push({ ...(await start(setup)), name, dataDir: setup.dataDir, storedBytes: 0, failed: 0 });
-      }
-      const figures = new Figures();
-      await Bun.sleep(IDLE_MS);
-      for (const { name, pids } of all) figures.note("memory when idle, MiB", name, memoryMib(pids()));
-      for (const [sizeBytes, ofSize] of Map.groupBy(loads, (load) => load.sizeBytes))
-        await measureSize(all, formatRoundSize(sizeBytes), ofSize, rounds, 1000 * seconds, figures);
-      for (const { name, failed } of all) figures.note("requests that failed", name, failed);
-      await measureFaults(all, quick ? AWAY_MS / 10 : AWAY_MS, figures);
-      return [figures.table()];
-    },
-  };
-}
+export const stores: Section<"rounds" | "seconds"> = {
+  summary: "three copies beside SeaweedFS and Garage",
+  defaults: { rounds: 3, seconds: 1 },
+  programs: [...new Set(STORES.flatMap(({ program }) => program ?? []))],
+  async measure({ setupOf, cleanup }, { rounds, seconds, quick }) {
+    const all: Competitor[] = [];
+    for (const { name, program, start } of STORES) {
+      say(`starting ${name}`);
+      const setup = setupOf(name.replaceAll(" ", "-"), program ? await executableOf(program, say) : BINARY, cleanup);
+      all.push({ ...(await start(setup)), name, dataDir: setup.dataDir, storedBytes: 0, failed: 0 });
+    }
+    const figures = new Figures();
+    await Bun.sleep(IDLE_MS);
+    for (const { name, pids } of all) figures.note("memory when idle, MiB", name, memoryMib(pids()));
+    for (const [sizeBytes, ofSize] of Map.groupBy(LOADS, (load) => load.sizeBytes))
+      await measureSize(all, formatRoundSize(sizeBytes), ofSize, rounds, 1000 * seconds, figures);
+    for (const { name, failed } of all) figures.note("requests that failed", name, failed);
+    await measureFaults(all, quick ? AWAY_MS / 10 : AWAY_MS, figures);
+    return [figures.table()];
+  },
+};
 
 async function measureSize(
   all: readonly Competitor[],

@@ -1,20 +1,10 @@
 import { join } from "node:path";
-import { connect } from "../../../client/connect.ts";
-import { benchTargetOf } from "../../../verify/bench/processes/target.ts";
 import { freePort } from "../../free-port.ts";
 import { LocalCluster } from "../../local-cluster.ts";
 import { Daemon, freeAddress } from "../daemon.ts";
 import { withDescendants } from "../machine.ts";
 import { ACCESS, openS3, ROOT_KEY, type S3Client } from "../s3-client.ts";
-import {
-  type Client,
-  type Cluster,
-  type RestartableStore,
-  type Setup,
-  type StorageNode,
-  type Store,
-  waitUntil,
-} from "../store.ts";
+import type { Cluster, RestartableStore, Setup, StorageNode, Store } from "../store.ts";
 
 export const qdfsThroughS3: Store<S3Client> = {
   name: "qdfs",
@@ -37,7 +27,16 @@ export const qdfsWithThreeGateways: Store<S3Client> = {
 
 async function withGateway(setup: Setup, servers: LocalCluster): Promise<Cluster<S3Client>> {
   const { client, pid } = await startGateway(setup, servers);
-  return clusterOf(servers, client, [pid]);
+  const last = servers.node(2);
+  const node: StorageNode = {
+    signal: (signal) => last.signal(signal),
+    restart: async () => void (await last.start()),
+  };
+  return {
+    client,
+    pids: () => [...[servers.supernode, ...servers.nodes].flatMap((server) => server.pid ?? []), pid],
+    victim: async () => ({ node, client }),
+  };
 }
 
 export async function startGateway(setup: Setup, servers: LocalCluster): Promise<{ client: S3Client; pid: number }> {
@@ -64,73 +63,10 @@ export async function startOneServer(
   };
 }
 
-export interface CodedCluster extends Cluster<S3Client> {
-  /** Resolves when all chunks have been coded, and their copies are gone. */
-  settle(): Promise<void>;
-  /** Permanently kills a DataNode. */
-  loseDisk(): Promise<void>;
-}
-
-export const CODE = { k: 4, m: 2 };
-const POLL_MS = 250;
-/** The status reflects a put only after the next heartbeats, which arrive within this time. */
-const REPORT_MS = 2000;
-
-/** Six DataNodes with 4+2, through S3. */
-export async function startCoded(setup: Setup, options: { readonly directShards: boolean }): Promise<CodedCluster> {
-  const nodes = CODE.k + CODE.m;
-  const servers = await startServers(setup, nodes);
-  const library = await connect({ addresses: [servers.address], cacheDir: null });
-  setup.cleanup.defer(() => library.close());
-  await library.setStorage({ ...CODE, ...options, dropCopiesAfterMs: 0 });
-  return {
-    ...(await withGateway(setup, servers)),
-    settle: async () => {
-      await Bun.sleep(REPORT_MS);
-      await waitUntil("the encoding", POLL_MS, async () => (await library.status()).storage?.settled === true);
-    },
-    loseDisk: async () => {
-      await servers.node(0).stop();
-      await servers.waitFor((status) => status.nodes.some(({ state }) => state === "down"));
-    },
-  };
-}
-
-export const qdfsWithLibrary: Store = {
-  name: "qdfs",
-  servers: "3 DataNodes, a SuperNode",
-  copies: "3",
-  async start(setup) {
-    const servers = await startServers(setup);
-    const library = await connect({ addresses: [servers.address], cacheDir: null });
-    setup.cleanup.defer(() => library.close());
-    const target = benchTargetOf(library);
-    const client: Client = { put: (key, content) => target.put(`/${key}`, content), get: (key) => target.get(`/${key}`) };
-    return clusterOf(servers, client, []);
-  },
-};
-
 export async function startServers({ executable, dataDir, cleanup }: Setup, nodes = 3): Promise<LocalCluster> {
   const dataDirs = Array.from({ length: nodes }, (_, index) => join(dataDir, `dn${index + 1}`));
   // Without --expect, later nodes start a rebalancing, whose old copies would count as used space.
   const superFlags = ["--expect", String(nodes)];
   const options = { binary: executable, superDataDir: join(dataDir, "super"), nodes, dataDirs, superFlags };
   return cleanup.use(await LocalCluster.start(nodes === 1 ? { ...options, quorum: "n=1,w=1,r=1" } : options));
-}
-
-function clusterOf<Through extends Client>(
-  servers: LocalCluster,
-  client: Through,
-  morePids: readonly number[],
-): Cluster<Through> {
-  const last = servers.node(2);
-  const node: StorageNode = {
-    signal: (signal) => last.signal(signal),
-    restart: async () => void (await last.start()),
-  };
-  return {
-    client,
-    pids: () => [...[servers.supernode, ...servers.nodes].flatMap(({ pid }) => pid ?? []), ...morePids],
-    victim: async () => ({ node, client }),
-  };
 }

@@ -16,7 +16,6 @@ import type { Scratch } from "../scratch.ts";
 import { say } from "../section.ts";
 import { eventually, type Setup, waitUntil } from "../store.ts";
 import { MINIO, WITHOUT_SCANNER } from "./minio.ts";
-import type { CODE } from "./qdfs.ts";
 
 const REPLACE_MS = 60 * 60_000;
 /** Besides its first port, a server uses those of the SuperNode's HTTP, the machine, up to twelve DataNodes, and their HTTP. */
@@ -24,7 +23,7 @@ export const PORT_OFFSETS = [80, 100, ...Array.from({ length: 12 }, (_, index) =
 const COMMAND_POLL_MS = 1000;
 
 /** Undefined stands for whole copies. */
-export type Code = typeof CODE | undefined;
+export type Code = Readonly<Record<"k" | "m", number>> | undefined;
 
 interface Server {
   readonly daemon: Daemon;
