@@ -79,6 +79,13 @@ test("a replacement whose copies are complete does not wait for a share that has
   expect(await endOf(restored([4]), [...Array(4).fill(moving), ...Array(4).fill(short), stuck])).toBe(stuck);
 });
 
+test("a rebuild does not claim that files with shards have all copies", () => {
+  const { status } = observationsOf({ nodes: 3 });
+  const withShards = (shardBytes) => formatRebuilt({ ...status, storage: { ...REPORTED, shardBytes } });
+  expect(withShards(0)).toBe("every file has 3 copies");
+  expect(withShards(1)).toBe("every file has 3 copies or is stored as shards");
+});
+
 test("a rebuild that has met damage does not claim that every file has its copies", () => {
   const { status } = observationsOf({ nodes: 3 });
   const withAlarm = (kind) => ({ ...status, raised: [1, 2].map((node) => ({ node, alarm: { kind, count: 2, words: [] } })) });

@@ -99,7 +99,8 @@ export function mayLackData(status: StatusReply | undefined): boolean {
 
 /** The result of a rebuild that has ended. */
 export function formatRebuilt(status: StatusReply): string {
-  const result = mayLackData(status) ? "the rebuild has ended" : `every file has ${formatCopies(status.policy.n)}`;
+  const shards = (status.storage?.shardBytes ?? 0) > 0 ? " or is stored as shards" : "";
+  const result = mayLackData(status) ? "the rebuild has ended" : `every file has ${formatCopies(status.policy.n)}${shards}`;
   return `${result}${formatLacking(status)}`;
 }
 
