@@ -6,9 +6,9 @@ import { partName } from "./section.ts";
 /** The README shows these rows, whatever their result. */
 const HEADLINES = [
   { section: "container", where: "one server", rows: /^(put|get) (4 KiB, 32|64 MiB, 2)/ },
-  { section: "four-disks", where: "one server with four disks", rows: /^(put|get) 32 MiB|^with 2\+2.*put/ },
-  { section: "hdd", where: "one server on a modelled hard disk", rows: /^put (100 KiB, 32|128 MiB in parts)|^cold get 128/ },
-  { section: "recopy", where: "one server on modelled hard disks", rows: /^rebuild beside/ },
+  { section: "four-disks", where: "four disks", rows: /^(put|get) 32 MiB|^with 2\+2.*put/ },
+  { section: "hdd", where: "modelled hard disk", rows: /^put (100 KiB, 32|128 MiB in parts)|^cold get 128/ },
+  { section: "recopy", where: "modelled hard disks", rows: /^rebuild beside/ },
   { section: "cluster", where: "three machines", rows: /^(put|get) (4 KiB, 32|32 MiB)|^with TLS.*put/ },
 ] as const;
 
@@ -105,5 +105,5 @@ export function headlinesOf(page: string): Block {
       .filter(({ hasRange }) => hasRange)
       .map(({ title, figures }) => [`${where}: ${title}`, ...figures]),
   );
-  return markdownTable(["through S3", ...COMPARED], [...rows, ...CPU_TIMES.map((row) => cpuRowOf(page, row))]);
+  return markdownTable(["through S3", "qdfs", "MinIO", "ratio"], [...rows, ...CPU_TIMES.map((row) => cpuRowOf(page, row))]);
 }
