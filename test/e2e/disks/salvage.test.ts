@@ -122,7 +122,8 @@ test.if(LONG)("the copy of a crashed directory with a damaged log is salvaged be
   cpSync(original, copy, { recursive: true });
   const path = join(copy, "dn1", "node.db-wal");
   const log = readFileSync(path);
-  const at = log.indexOf(BODIES.get("key-31").subarray(0, 32));
+  // The log can have the page several times. Damage to an earlier frame would lose nothing.
+  const at = log.lastIndexOf(BODIES.get("key-31").subarray(0, 32));
   expect(at).toBeGreaterThan(0);
   writeFileSync(path, log.with(at, log[at] ^ 1));
   const { exit, stderr, lost } = await salvage(copy, "--accept-lost-settings");
