@@ -40,7 +40,7 @@ export class Owner {
   }
 
   async untilWritable(): Promise<void> {
-    await this.server.eventually("PUT", "/data/probe", { body: bytesOf(100_000, ++this.#count) });
+    await this.server.eventually("PUT", "/data/probe", { body: bytesOf(300_000, ++this.#count) });
   }
 
   /** Reads the latest `count` objects, and returns those that do not come back as they were stored. */

@@ -89,12 +89,12 @@ test.if(LONG && prlimit !== null)(
     const node = cluster.node(0);
     const client = await connectClient({ addresses: [cluster.address], cacheDir: null });
     await using _client = { [Symbol.asyncDispose]: () => client.close() };
-    await client.put("/before", bytesOf(200_000));
+    await client.put("/before", bytesOf(300_000));
     using _http = await crowd(node.ready.http);
     expect(node.stderr()).toContain("closing unauthenticated connections");
     using _grpc = await crowd(node.ready.grpc);
     expect(readdirSync(`/proc/${node.pid}/fd`).length).toBeLessThan(DESCRIPTORS_MAX * 0.75);
-    await client.put("/after", bytesOf(200_000));
+    await client.put("/after", bytesOf(300_000));
     expect(await cluster.rows(["ls", "/"])).toMatchObject([{ path: "/after" }, { path: "/before" }]);
   },
 );

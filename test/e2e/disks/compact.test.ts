@@ -58,7 +58,7 @@ test.if(LONG).each([false, true])("a database of 0.4.0 is rewritten, and 0.4.0 o
 test.if(LONG)("without free inodes, the doctor says so, and deleted objects give way", () =>
   onSmallDisk(1024 * MIB, async (disk) => {
     await using server = await startServer(join(disk.path, "data"));
-    const put = (Key: string) => server.s3.putObject({ Bucket, Key, Body: randomBytes(100_000) });
+    const put = (Key: string) => server.s3.putObject({ Bucket, Key, Body: randomBytes(300_000) }); // too large to be inline
     const keys = Array.from({ length: 80 }, (_, at) => `${at}`);
     await forEachConcurrently(keys, 8, put);
     const { files, ffree } = statfsSync(disk.path);

@@ -12,7 +12,7 @@ import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { BUCKET as Bucket, startServer } from "../s3-server.ts";
 
 const temporary = temporaryDirs();
-const BODIES = new Map(Array.from({ length: 40 }, (_, at) => [`key-${at}`, randomBytes(at % 10 === 0 ? 100_000 : 3_000)]));
+const BODIES = new Map(Array.from({ length: 40 }, (_, at) => [`key-${at}`, randomBytes(at % 10 === 0 ? 300_000 : 3_000)]));
 
 async function salvage(...args: string[]) {
   const child = Bun.spawn([builtBinary(), "salvage", "--json", ...args], { stderr: "pipe" });

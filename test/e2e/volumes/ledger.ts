@@ -6,7 +6,7 @@ import type { S3Caller } from "../../support/s3-caller.ts";
 const PUT_MS = 20_000;
 
 /** Every fifth object is stored in a chunk file, and the others in the database. */
-const contentOf = (number: number): Buffer => bytesOf(number % 5 === 0 ? 200_000 : 1_000, number);
+const contentOf = (number: number): Buffer => bytesOf(number % 5 === 0 ? 300_000 : 1_000, number);
 
 export class Ledger {
   readonly #acknowledged: number[] = [];
