@@ -420,7 +420,9 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
     for (const [place, text] of Object.entries(places)) {
       await page.goto(`${served.link}/#/${place}`);
       await page.getByText(new RegExp(text)).first().waitFor();
-      expect(await page.locator(".frame").textContent()).not.toMatch(/partition|quorum/i);
+      // Only the command that turns on three copies, after nodes were added, has one of these words.
+      const words = (await page.locator(".frame").textContent()).match(/qdfs quorum set majority,n=3|partition|quorum/gi);
+      expect(words).toEqual(place === "nodes" ? ["qdfs quorum set majority,n=3"] : null);
       await expectUsable(`single-${place.replace("/", "-")}`);
     }
   });
