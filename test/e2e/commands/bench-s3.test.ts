@@ -98,7 +98,7 @@ describe.if(LONG)("qdfs bench --s3", () => {
     writeFileSync(a, stdout);
     writeFileSync(b, JSON.stringify({ ...result, s3: { ...result.s3, bucket: "another" } }));
     const compared = await runCommand(builtBinary(), ["bench", "--compare", a, b], { env });
-    expect(String(compared.stdout)).toMatch(/s3: A .*bucket=plain; B .*bucket=another.*ls perSec/s);
+    expect(String(compared.stdout)).toMatch(/s3: A .*bucket=plain; B .*bucket=another.*ls ops\/s/s);
     expect(await keysIn("plain")).toEqual(["other"]);
   });
 
