@@ -103,11 +103,15 @@ slow("separate servers replace a DataNode that was put back to an old copy, with
   expect(await store.shell("qdfs get -r /later later >&2; diff -r files later")).toBe("");
 });
 
-slow("one directory is encrypted by a backup and a restore", async () => {
+slow("one directory is encrypted in place, as the refused start advises, or by a backup and a restore", async () => {
   await using store = await AdvisedStore.create(["qdfs server plain"], "umask 077; head -c 32 /dev/urandom > key");
   await store.shell("qdfs backup --to backup --init --backup-key backup.key");
   const refusal = await store.restart(["qdfs server plain --encrypt --key-file key"]).catch(String);
-  expect(refusal).toContain("back it up, and restore it into a new one that has --encrypt --key-file FILE");
+  expect(refusal).toContain("stop its server, and run `qdfs encrypt DIR…` with --key-file FILE");
+  await store.stop();
+  await store.shell("qdfs encrypt plain --key-file key");
+  await store.restart(["qdfs server plain --encrypt --key-file key"]);
+  await store.expectCured();
   await store.restart(["qdfs server encrypted --encrypt --key-file key"]);
   await store.shell("qdfs restore-backup --from backup --backup-key backup.key");
   await store.expectCured();
