@@ -116,6 +116,14 @@ test.each(["", "list-type=2&", "versions&", "uploads&"])(
   },
 );
 
+test("a truncated listing of version 1 has a NextMarker if the request has a delimiter, even an empty one", async () => {
+  for (const key of ["a%2Bb", "c"]) await s3.send("PUT", `/data/paged/${key}`, { body: "x" });
+  const list = async (query) => (await s3.send("GET", `/data?prefix=paged/&max-keys=1&encoding-type=url${query}`)).text;
+  for (const query of ["&delimiter=", "&delimiter=/"])
+    expect(await list(query)).toContain("<NextMarker>paged/a%2Bb</NextMarker>");
+  expect(await list("")).not.toContain("NextMarker");
+});
+
 test.each([
   ["deflate, gzip", "deflate, gzip"],
   ["deflate,gzip", "deflate,gzip"],

@@ -132,8 +132,9 @@ export async function listObjects(call: Call): Promise<S3Response> {
     ...labelElements(entry.labels),
     ...metadata[at],
   }));
-  // Without a delimiter, clients continue after the last key. A page of a view can end elsewhere.
-  const hasNextMarker = next !== undefined && (delimiter !== undefined || next !== entries.at(-1)?.name);
+  // Without a delimiter, clients continue after the last key. A page of a view can end elsewhere. An empty delimiter
+  // counts here, because rclone sends one, and decodes the last key twice if the page has no NextMarker.
+  const hasNextMarker = next !== undefined && (query.has("delimiter") || next !== entries.at(-1)?.name);
   const page = isNew
     ? {
         KeyCount: entries.length,

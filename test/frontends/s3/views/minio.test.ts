@@ -49,7 +49,12 @@ async function readByRclone({ endpoint, accessKey, secretKey }: Access, bucket: 
     RCLONE_S3_SECRET_ACCESS_KEY: secretKey,
     AWS_EC2_METADATA_DISABLED: "true",
   };
-  const rclone = (...args) => Bun.$`rclone ${args} :s3:${bucket} ${flags}`.env(env).text();
+  const rclone = async (...args) => {
+    const { stdout, stderr } = await Bun.$`rclone ${args} :s3:${bucket} ${flags}`.env(env).quiet();
+    // If it cannot read an object's metadata, rclone only logs that.
+    expect(String(stderr), `rclone ${args} ${bucket}`).not.toContain("ERROR");
+    return String(stdout);
+  };
   const listed = JSON.parse(await rclone("lsjson", "-R", "--files-only", "--hash", "--metadata"));
   return {
     listed: listed.map(({ Path, Size, Hashes, Metadata }) => `${Path} ${Size} ${Hashes?.md5} change ${Metadata.change}`).sort(),
