@@ -62,9 +62,11 @@ export function isSearched(testFile: string): boolean {
 const DEFAULT_RUN_MS: Readonly<Record<string, number>> = JSON.parse(read(TIMINGS)).files;
 const isAmongSlowest = under(
   "install",
+  "cli/provisioning",
   "e2e/bad-sectors",
   "e2e/bad-year",
   "e2e/volumes",
+  "frontends/s3/clients",
   "frontends/s3/sdks",
   "frontends/s3/applications",
   "power",
