@@ -17,14 +17,14 @@ export const DIRECT_BUGS: readonly PlantedBug[] = [
     wrong: "a replica believes the writer that the holders have their shards (P57)",
     edits: [writers("await this.#parts.holders.vouchAll(chunk, stripe, stripe.holders);", 'stripe.holders.map(() => "held");')],
     recipe,
-    seed: 56_000_000,
+    seed: 56_000_001,
   },
   {
     name: "recorded-with-k-vouches",
     wrong: "a writer's stripe is recorded when k holders have vouched (P57)",
     edits: [writers(ALL_VOUCH, 'if (answers.filter((answer) => answer === "held").length < stripe.k)')],
     recipe,
-    seed: 56_000_000,
+    seed: 56_000_001,
   },
   {
     name: "writer-names-holders",
@@ -33,7 +33,7 @@ export const DIRECT_BUGS: readonly PlantedBug[] = [
       writers("if (!Bun.deepEquals(stripe.holders, holders.wantedFor(chunk, stripe)))", "if (stripe.holders.length === 0)"),
     ],
     recipe,
-    seed: 56_000_009,
+    seed: 50_005,
   },
   {
     name: "writer-stripe-replaces-a-row",
@@ -82,7 +82,7 @@ export const DIRECT_BUGS: readonly PlantedBug[] = [
     wrong: "the scrub passes over a stripe of which only the fingerprints were checked (P68)",
     edits: [editIn("datanode/repair/scrub")("if (isOurs) this.#stripeBytes +=", "if (!isOurs) this.#stripeBytes +=")],
     recipe,
-    seed: 56_000_005,
+    seed: 56_000_008,
   },
 ];
 

@@ -32,7 +32,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 50_016,
+    seed: 50_029,
   },
   {
     name: "erased-without-a-floor",
@@ -86,7 +86,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 50_093,
+    seed: 50_235,
   },
   {
     name: "kept-versions-collected",

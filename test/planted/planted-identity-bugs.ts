@@ -39,7 +39,7 @@ export const IDENTITY_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "copies",
-    seed: 50_598,
+    seed: 50_337,
   },
   {
     name: "idle-witness-forgets",

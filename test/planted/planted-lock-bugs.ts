@@ -17,7 +17,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   bug(
     "held-locks-not-listed",
     "a sole holder gives way, and does not list the locks that its programs hold (P50)",
-    11,
+    50_025,
     "frontends/mount/file-locks.ts",
     "const locks = leasedLocks(this.table.all);",
     "const locks = leasedLocks([]);",

@@ -44,7 +44,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "grow",
-    seed: 50_174,
+    seed: 50_085,
   },
   {
     name: "chunks-left-behind",
@@ -83,7 +83,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "shrink",
-    seed: 50_012,
+    seed: 50_063,
   },
   {
     name: "drained-node-left-in-place",
@@ -96,7 +96,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "shrink",
-    seed: 50_093,
+    seed: 50_063,
   },
   {
     name: "standing-forgotten",

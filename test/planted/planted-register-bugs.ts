@@ -32,7 +32,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "lossy",
-    seed: 50_011,
+    seed: 50_015,
   },
   {
     name: "read-without-write-back",
@@ -54,7 +54,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       { file: "src/core/register/reader.ts", find: "return ballot.configuration + 1 >= number;", replace: "return number > 0;" },
     ],
     recipe: "rift",
-    seed: 50_019,
+    seed: 50_219,
   },
   {
     name: "r-plus-w-equals-n",
@@ -106,7 +106,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_012,
+    seed: 50_013,
   },
   {
     name: "answer-before-fsync",
@@ -185,7 +185,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "disks",
-    seed: 50_009,
+    seed: 50_012,
   },
   {
     name: "settle-kept-for-ever",
@@ -262,7 +262,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 2,
+    seed: 9,
   },
   {
     name: "chosen-by-another-w",

@@ -13,7 +13,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "recovery",
-    seed: 50_012,
+    seed: 50_147,
   },
   {
     name: "older-generation-adopted",
@@ -63,7 +63,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "disks",
-    seed: 27,
+    seed: 50_006,
   },
   {
     name: "scrub-skips-chunks",

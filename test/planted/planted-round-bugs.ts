@@ -16,7 +16,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_063,
+    seed: 50_106,
   },
   {
     name: "folded-base-unchecked",
@@ -29,7 +29,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_013,
+    seed: 50_028,
   },
   {
     name: "folded-on-unchosen",
@@ -55,14 +55,14 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_050,
+    seed: 50_049,
   },
   {
     name: "next-used-twice",
     wrong: "the next promise serves more than one value (P7)",
     edits: [{ file: "src/datanode/coordinator/file-queue.ts", find: "this.#handed.delete(path);", replace: "" }],
     recipe: "duels",
-    seed: 27,
+    seed: 32,
   },
   {
     name: "next-before-chosen",
@@ -83,7 +83,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
     wrong: "phase 1 is folded although R is greater than two (P24)",
     edits: [{ file: "src/core/register/folded.ts", find: "set.r === 2", replace: "set.r >= 2" }],
     recipe: "duels",
-    seed: 50_115,
+    seed: 50_343,
   },
   {
     name: "combined-before-chosen",
