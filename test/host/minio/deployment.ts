@@ -1,5 +1,5 @@
 /** The drives of a real MinIO, in one or several sets and pools. They can be taken away and brought back. */
-import { renameSync, rmSync, writeFileSync } from "node:fs";
+import { renameSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { ROOT_KEY } from "../../support/qdfs-server.ts";
@@ -44,10 +44,13 @@ export class Deployment {
     return startMinio(this.#home, { ...ROOT_KEY, release, volumes: this.volumes, variables: { ...own, ...variables } });
   }
 
-  /** Leaves a file in the drive's place, because MinIO would format and heal a missing or empty directory. */
+  /**
+   * Leaves a link to itself in the drive's place, so that every access fails. MinIO would format and heal a missing or empty
+   * directory. Below a plain file, it takes objects for deleted, and its healing then deletes their shards on the other drives.
+   */
   takeAway(drive: string): void {
     renameSync(drive, `${drive}.away`);
-    writeFileSync(drive, "");
+    symlinkSync(drive, drive);
   }
 
   /** The drive returns as it was. A running MinIO heals the objects that it reads. */

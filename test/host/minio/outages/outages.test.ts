@@ -38,7 +38,7 @@ const RUNS = [
 const CHANGES_PER_PHASE = 60;
 /** Each refusal leaves a subject in doubt, and most subjects should have a certain state. */
 const CHANGES_WITHOUT_MAJORITY = 8;
-/** For a second, MinIO trusts its last check of a drive, and takes the files of a lost drive for deleted. */
+/** For a second, MinIO trusts its last check of a drive. The changes of an outage begin when it has noticed the loss. */
 const NOTICE_MS = 1_200;
 
 /** Each set keeps a majority, except for a set of two, on which MinIO then refuses changes, but applies some of them. */
