@@ -21,8 +21,8 @@ export class HttpListener {
   readonly #runtime: Runtime;
   readonly #begin: Begin;
   #current: ListeningServer;
-  /** Retired listeners that still have connections. */
-  readonly #retired = new Map<ListeningServer, Cancel>();
+  /** Retired listeners that still have connections, and the timers that stop them. */
+  readonly #retired = new Map<ListeningServer, Cancel | undefined>();
 
   /** Throws what `begin` throws. */
   constructor(runtime: Runtime, port: number, isRenewable: boolean, begin: Begin) {
@@ -54,7 +54,9 @@ export class HttpListener {
    * used again, and so ended properly, or idle for too long. WebSockets live on.
    */
   renew(): void {
-    this.#replace(HTTP_IDLE_MS);
+    const old = this.#replace();
+    const cancel = this.#runtime.timers.after(HTTP_IDLE_MS, () => this.#stopRetired(old));
+    this.#retired.set(old, cancel);
   }
 
   /**
@@ -62,19 +64,25 @@ export class HttpListener {
    * clients had kept, so a request that was just on its way may have to be repeated.
    */
   change(): void {
-    this.#replace(0);
+    const old = this.#replace();
+    this.#retired.set(old, undefined);
+    this.#stopRetired(old); // not in a timer, because the system divides new connections between both listeners until then
   }
 
-  #replace(restMs: number): void {
+  /** Returns the old listener. */
+  #replace(): ListeningServer {
     const old = this.#current;
     this.#current = this.#begin(this.port, true);
-    const stop = (): void => void old.stop().then(() => this.#retired.delete(old));
-    this.#retired.set(old, this.#runtime.timers.after(restMs, stop));
+    return old;
+  }
+
+  #stopRetired(old: ListeningServer): void {
+    void old.stop().then(() => this.#retired.delete(old));
   }
 
   /** Resolves when all connections have ended. With `atOnce`, ends them. */
   async stop(atOnce: boolean): Promise<void> {
-    for (const cancel of this.#retired.values()) cancel();
+    for (const cancel of this.#retired.values()) cancel?.();
     await Promise.all([this.#current, ...this.#retired.keys()].map((server) => server.stop(atOnce)));
   }
 }
