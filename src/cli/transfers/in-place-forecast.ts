@@ -13,6 +13,7 @@ import { describeSetAside, measureTree } from "../../host/minio/leftovers.ts";
 import { CLUSTER_DIRECTORY, type MoveRecord, readMoveRecord } from "../../host/minio/migration-record.ts";
 import { chooseCode, chooseReplicas, findMinioCode, isSimilarSize } from "../../host/minio/parity.ts";
 import { type FileSystemRoom, type MeasuredDrive, PlannedRoom } from "../../host/minio/planned-room.ts";
+import { countPreparableBytes } from "../../host/minio/preparable.ts";
 import { sumOf } from "../../host/minio/progress.ts";
 import type { Survey, SurveyParts } from "../../host/minio/survey.ts";
 import type { Output } from "../output/output.ts";
@@ -50,7 +51,8 @@ export async function forecastInPlace(output: Output, parts: SurveyParts, scan: 
       for (const sizeBytes of details?.versionBytes ?? []) room.estimate.addVersions(sizeBytes);
     }
   const fileSystems = room.fileSystems(statSync(inventory).size);
-  const workload = { all: sumOf(survey.buckets), inFiles: survey.unverified, drives: count, scanMs };
+  const preparableBytes = await countPreparableBytes(parts, survey, room.map);
+  const workload = { all: sumOf(survey.buckets), inFiles: survey.unverified, preparableBytes, drives: count, scanMs };
   const forecast = {
     fits: fileSystems.every(({ neededBytes, freeBytes }) => neededBytes <= freeBytes),
     fitsToPrepare: fileSystems.every(({ neededToPrepareBytes, freeBytes }) => neededToPrepareBytes <= freeBytes),

@@ -16,8 +16,10 @@ const CHANGED_PERCENT = 1;
 
 export interface Workload {
   readonly all: Amount;
-  /** The versions whose content is in separate files. Only these can be prepared. */
+  /** The versions whose content is in separate files. */
   readonly inFiles: Amount;
+  /** The part of that content which `--prepare` stores. */
+  readonly preparableBytes: number;
   readonly drives: number;
   /** How long it has taken to read the metadata, if that was measured. */
   readonly scanMs?: number;
@@ -29,10 +31,10 @@ export interface Downtime {
 }
 
 export function estimateDowntime(workload: Workload): Downtime {
-  const { all, inFiles, drives } = workload;
+  const { all, preparableBytes, drives } = workload;
   const totalMs = (sizeBytes: number): number =>
     Math.ceil(costMs(START_MS, drives) + versionsMs(workload) + (1_000 * sizeBytes) / BYTES_PER_SEC);
-  const preparedBytes = inFiles.sizeBytes * (1 - CHANGED_PERCENT / 100);
+  const preparedBytes = preparableBytes * (1 - CHANGED_PERCENT / 100);
   return { unpreparedMs: totalMs(all.sizeBytes), preparedMs: totalMs(all.sizeBytes - preparedBytes) };
 }
 

@@ -97,7 +97,7 @@ export class Move {
     const { root, output } = this.#parts;
     const survey = await surveyMetadata(this.#parts);
     const { buckets, unverified, unfinishedUploads, strayFiles } = survey;
-    const workload = { all: sumOf(buckets), inFiles: unverified, drives: this.#parts.drives.roots.length };
+    const workload = { all: sumOf(buckets), inFiles: unverified, preparableBytes: 0, drives: this.#parts.drives.roots.length };
     const estimate = formatEstimate(estimateDowntime(workload).unpreparedMs);
     const duration =
       this.#parts.prepared === undefined && this.#parts.onChanged === undefined

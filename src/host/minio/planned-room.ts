@@ -5,6 +5,7 @@ import { sumBy } from "../../core/base/arithmetic.ts";
 import { withHolders } from "../../core/cluster/capacity/holders.ts";
 import { type Code, DROP_COPIES_AFTER_MS } from "../../core/cluster/capacity/storage.ts";
 import { fitWeights, weightOfSize } from "../../core/cluster/capacity/weights.ts";
+import { STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
 import { firstAssignment } from "../../core/cluster/map/placement.ts";
 import { DATANODE_RESERVE_BYTES, FREE_BYTES_MIN, MIB, SUPERNODE_RESERVE_BYTES } from "../../core/limits.ts";
 import { type ClusterMap, NodeState } from "../../core/wire/generated/messages.ts";
@@ -31,6 +32,8 @@ export interface FileSystemRoom {
 }
 
 export class PlannedRoom {
+  /** The map of the cluster that a start creates. */
+  readonly map: ClusterMap;
   /** The caller adds the versions. */
   readonly estimate: SpaceEstimate;
   readonly #drives: readonly MeasuredDrive[];
@@ -49,7 +52,8 @@ export class PlannedRoom {
       known.set(weights.join(), placement);
       return placement;
     });
-    this.estimate = new SpaceEstimate(this.#placements[0] ?? empty);
+    this.map = this.#placements[0] ?? empty;
+    this.estimate = new SpaceEstimate(this.map);
   }
 
   /** The list of the objects goes to the drive that is named first, and exists twice while the content is verified. */
@@ -76,7 +80,8 @@ function place(empty: ClusterMap, code: Code, weights: readonly number[]): Clust
   const unset = { grpc: "", http: "", zone: "", diskId: "", hostId: "planned", state: NodeState.UP };
   const nodes = weights.map((weight, index) => ({ ...unset, number: index + 1, weight }));
   const storage = code.k === 0 ? null : { ...code, directShards: true, dropCopiesAfterMs: DROP_COPIES_AFTER_MS, holders: [] };
-  const plain = { ...empty, nodes, storage, partitions: firstAssignment(nodes, empty.policy) };
+  // `qdfs server` creates a store with the newest formats.
+  const plain = { ...empty, storeLevel: STORE_LEVEL, nodes, storage, partitions: firstAssignment(nodes, empty.policy) };
   const fitted = fitWeights(plain, new Map(nodes.map(({ number, weight }) => [number, weight])));
   return withHolders({ ...fitted, partitions: firstAssignment(fitted.nodes, empty.policy) });
 }

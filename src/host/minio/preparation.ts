@@ -12,6 +12,7 @@ import { Headroom } from "./headroom.ts";
 import { readInventory } from "./inventory.ts";
 import { readSteadily } from "./live-changes.ts";
 import { Move, type MoveParts } from "./migration.ts";
+import { countPreparableBytes, isWithinVersionLimit, MANY_VERSIONS } from "./preparable.ts";
 import { nameOf, type PreparedContent } from "./prepared-content.ts";
 import { type Amount, sumOf } from "./progress.ts";
 import type { SpaceEstimate } from "./room.ts";
@@ -25,8 +26,6 @@ import type { StoredContent } from "./xl-meta.ts";
 /** Few large objects are read at a time, because MinIO needs the same disks. The weight is in bytes. */
 const OBJECTS_IN_FLIGHT = { count: 32, weight: 32 * MIB };
 const OBJECT_WEIGHT_MAX = 8 * MIB;
-/** DataNodes keep the names of unfinished puts in memory. Beyond this many versions, only large ones are prepared. */
-export const MANY_VERSIONS = { count: 500_000, sizeBytesMin: 8 * MIB };
 /** The free space is measured whenever this much has been read. */
 const MEASURE_AFTER_BYTES = MIB;
 /** A wait for the rate limit notices a signal after this time. */
@@ -69,7 +68,8 @@ export async function prepareContent(parts: PreparationParts): Promise<Preparati
   };
   const move = new Move({ ...parts, onChanged, onObstacle });
   const survey = await move.survey();
-  const workload = { all: sumOf(survey.buckets), inFiles: survey.unverified, drives: drives.roots.length };
+  const preparableBytes = await countPreparableBytes(parts, survey, client.map);
+  const workload = { all: sumOf(survey.buckets), inFiles: survey.unverified, preparableBytes, drives: drives.roots.length };
   for (const line of describeDowntime(workload)) parts.output.notice(line);
   await prepared.reconcile("preparation");
   const kept = prepared.amountIn();
@@ -150,7 +150,7 @@ class ContentPass {
   }
 
   #takePlace({ sizeBytes }: StoredContent): boolean {
-    const isAllowed = this.#count < MANY_VERSIONS.count || sizeBytes >= MANY_VERSIONS.sizeBytesMin;
+    const isAllowed = isWithinVersionLimit(this.#count, sizeBytes);
     if (isAllowed) this.#count += 1;
     else this.#skippedCount += 1;
     return isAllowed;

@@ -93,11 +93,40 @@ test("preparing shortens the estimate only for content in separate files, and a 
     { versions: 1e6, sizeBytes: 1e9 },
     { versions: 1e5, sizeBytes: 1e12 },
   ];
-  const inline = { all: small, inFiles: { versions: 0, sizeBytes: 0 }, drives: 4 };
+  const inline = { all: small, inFiles: { versions: 0, sizeBytes: 0 }, preparableBytes: 0, drives: 4 };
   expect(estimateDowntime(inline).preparedMs).toBeWithin(28 * 60_000, 30 * 60_000);
   expect(estimateDowntime({ ...inline, scanMs: 3_600_000 }).preparedMs).toBeGreaterThan(7_200_000);
-  const { preparedMs, unpreparedMs } = estimateDowntime({ all: large, inFiles: large, drives: 1 });
+  const { preparedMs, unpreparedMs } = estimateDowntime({
+    all: large,
+    inFiles: large,
+    preparableBytes: large.sizeBytes,
+    drives: 1,
+  });
   expect(preparedMs).toBeLessThan(unpreparedMs / 10);
+});
+
+test("on one drive, the estimate expects no gain from preparing objects that qdfs stores inline", async () => {
+  const gainOf = async (sizeBytes: number) => {
+    const minio = new MinioWriter(newDir());
+    minio.object("photos/a", { body: Buffer.alloc(sizeBytes) });
+    const { unpreparedMs, preparedMs } = (await forecastOf([minio.root])).downtime;
+    return unpreparedMs - preparedMs;
+  };
+  expect(await Promise.all([255 * KIB, 256 * KIB].map(gainOf))).toEqual([0, 3]);
+});
+
+test.if(LONG)("the stated room is enough on one drive, for objects that qdfs stores inline", async () => {
+  using cleanup = new DisposableStack();
+  const top = newDir();
+  mountDrives(cleanup, top, 1);
+  const minio = new MinioWriter(join(top, "data1"));
+  const body = randomBytes(68 * KIB);
+  for (let index = 0; index < 4_000; index++) minio.object(`photos/${index}`, { body });
+  await leaveStatedRoom([minio.root]);
+  await using server = await startOn(minio.root, await freePorts());
+  await server.ready;
+  expect((await send(server, "GET", "photos/3999")).bytes).toEqual(body);
+  expect(diskSpace(minio.root).freeBytes / MIB).toBeGreaterThan(64);
 });
 
 test.if(LONG)("the stated room is enough on four drives, for photos and for small objects", async () => {

@@ -13,7 +13,7 @@ import { FREE_BYTES_MIN, MIB, UPLOAD_KEPT_MS } from "../../../src/core/limits.ts
 import { Headroom } from "../../../src/host/minio/headroom.ts";
 import { readMoveRecord } from "../../../src/host/minio/migration-record.ts";
 import { Pace } from "../../../src/host/minio/pace.ts";
-import { MANY_VERSIONS } from "../../../src/host/minio/preparation.ts";
+import { MANY_VERSIONS } from "../../../src/host/minio/preparable.ts";
 import { PreparedContent } from "../../../src/host/minio/prepared-content.ts";
 import { MoveProgress } from "../../../src/host/minio/progress.ts";
 import { MinioVolume } from "../../../src/host/minio/volume.ts";

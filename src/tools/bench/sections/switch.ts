@@ -6,7 +6,7 @@ import { randomBytes } from "node:crypto";
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { formatCount, formatRoundSize } from "../../../core/base/units.ts";
-import { KIB, MIB } from "../../../core/limits.ts";
+import { KIB, LARGE_INLINE_BYTES_MAX, MIB } from "../../../core/limits.ts";
 import { estimateDowntime } from "../../../host/minio/downtime.ts";
 import { CLUSTER_DIRECTORY } from "../../../host/minio/migration-record.ts";
 import { ifReadable } from "../../../host/minio/unreadable.ts";
@@ -152,7 +152,8 @@ export const switchOver: Section<"rounds" | "objects" | "mib"> = {
           const runs = await measureLoad(scratch, load);
           const beyondMs = (kind: keyof typeof runs): number => Math.max(0, runs[kind].elapsedMs - empty[kind].elapsedMs);
           const all = { versions: load.count, sizeBytes: load.count * load.sizeBytes };
-          const { unpreparedMs, preparedMs } = estimateDowntime({ all, inFiles: all, drives: driveCount });
+          const preparableBytes = load.sizeBytes > LARGE_INLINE_BYTES_MAX ? all.sizeBytes : 0;
+          const { unpreparedMs, preparedMs } = estimateDowntime({ all, inFiles: all, preparableBytes, drives: driveCount });
           const row = rowOf(load);
           say(`${row}: the estimates are ${unpreparedMs} ms and ${preparedMs} ms`);
           figures.note(row, "empty start, s", empty.unprepared.elapsedMs / 1000);
