@@ -6,6 +6,7 @@ import { VERSION } from "../../core/base/version.ts";
 import type { S3CheckResult } from "../../verify/s3/check.ts";
 import { s3CheckLines } from "../../verify/s3/check-report.ts";
 import { FEATURES, MIXED } from "../../verify/s3/features.ts";
+import { TRIALS_MS_MAX } from "../../verify/s3/load.ts";
 import { code, markdownTable, withPart } from "../markdown.ts";
 import { BINARY, ROOT } from "../repository.ts";
 import { runCommand } from "../run-command.ts";
@@ -20,7 +21,8 @@ import { seaweedfs } from "./stores/seaweedfs.ts";
 
 const PAGE = join(ROOT, "docs/reference/s3-check.md");
 const FLAGS = ["--check", "--clients", "8", "--duration", "30s"];
-const CHECK_MS = 600_000;
+/** The load, the final reads and the search for violations come in addition to the trials. */
+const CHECK_MS = TRIALS_MS_MAX + 300_000;
 /** What each store's own documentation says. The page names the sources. */
 const PROMISES: ReadonlyMap<Store<S3Client>, string> = new Map([
   [qdfsWithThreeGateways, "linearizable, including conditions"],

@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { appendFileSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { andList } from "../../core/base/text.ts";
 import { MIB } from "../../core/limits.ts";
 import { Daemon } from "./daemon.ts";
 import { median } from "./figures.ts";
@@ -47,6 +48,8 @@ export interface MountTimes {
 }
 
 export const SQLITE_COMMITS = 50;
+/** The programs that the workloads need, and the one that unmounts. */
+const PROGRAMS = ["git", "rsync", "sqlite3", "fusermount3"];
 const FILES_PER_DIRECTORY = 20;
 const GIT = { GIT_CONFIG_GLOBAL: "/dev/null", GIT_CONFIG_NOSYSTEM: "1" };
 
@@ -55,6 +58,8 @@ export async function measureMounts(
   settings: MountSettings,
   say: (text: string) => void,
 ): Promise<MountTimes> {
+  const missing = PROGRAMS.filter((program) => Bun.which(program) === null);
+  if (missing.length > 0) throw new Error(`the benchmark of mounts needs ${andList(missing)}, which must be on the PATH`);
   const inputs = join(setups.qdfs.dataDir, "inputs");
   await makeInputs(inputs, settings);
   const servers = await startServers(setups.qdfs);

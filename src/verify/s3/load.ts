@@ -25,7 +25,7 @@ const OVERWRITERS_PER_KEY = 4;
 const RECORDED_MAX = 1_000_000;
 const FAILURE_PAUSE_MS = 200;
 const FINAL_READ_TRIES_MAX = 5;
-const TRIALS_MS_MAX = 600_000;
+export const TRIALS_MS_MAX = 600_000;
 const TRIAL_CLIENTS_MAX = 8;
 /** A trial repeats its steps on one key, so that a cache has something stale to return. */
 const TRIAL_REPEATS = 4;
