@@ -61,6 +61,8 @@ async function salvageOnlyDisk(binary: string): Promise<void> {
   await using server = await startServer(directory, [], binary);
   await expectAllBut(server, lost);
   expect(await server.text("doctor")).toContain("qdfs confirm-restore");
+  await server.text("confirm-restore");
+  expect(await server.text("doctor")).not.toContain("qdfs confirm-restore");
 }
 
 test("the only disk serves all that was not named, even without its table meta", () => salvageOnlyDisk(builtBinary()));

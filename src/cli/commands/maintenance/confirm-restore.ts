@@ -1,5 +1,6 @@
 import { Command } from "clipanion";
 import { Exit } from "../../../core/base/errors.ts";
+import { untilAlarmsEnd } from "../../administration/alarms-end.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
 
@@ -22,6 +23,8 @@ export class ConfirmRestoreCommand extends ClientCommand {
   override async run(output: Output): Promise<Exit> {
     return await this.withClient(async (client) => {
       const changed = await client.confirmRestore();
+      const nodes = client.map.nodes.map(({ number }) => number);
+      if (changed) await untilAlarmsEnd(client, nodes, "restored");
       output.row({ changed }, changed ? "expiry and garbage collection run again" : "there was no restore to confirm");
       return Exit.DONE;
     });

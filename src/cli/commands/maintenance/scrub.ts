@@ -1,13 +1,11 @@
 import { Command, Option } from "clipanion";
 import type { Client, NodeScrub } from "../../../client/connect.ts";
 import { withOldNames } from "../../../client/old-names.ts";
-import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
-import { codeOf, Exit, ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
+import { codeOf, Exit, QdfsError } from "../../../core/base/errors.ts";
 import { worseOf } from "../../../core/base/failure.ts";
 import type { NodeNumber } from "../../../core/base/ids.ts";
 import { formatCount, formatDuration, formatFiles, formatMany, formatSize, isoTime } from "../../../core/base/units.ts";
-import { alarmAbout } from "../../../core/cluster/health/alarm.ts";
-import { processTimers } from "../../../host/supervisor/time-limit.ts";
+import { untilAlarmsEnd } from "../../administration/alarms-end.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { nodesFor } from "../../flags/node-flag.ts";
 import { formatFinding } from "../../output/format-finding.ts";
@@ -17,8 +15,6 @@ import { startProgress } from "../../output/progress.ts";
 const POLL_MS = 300;
 /** How long to wait for a DataNode that does not answer. One that restarts continues its scrub pass. */
 const AWAY_MS = 60_000;
-/** A DataNode updates its alarms, and then sends them with a heartbeat. That usually takes a second. */
-const ALARMS_MS = 6_000;
 
 export class ScrubCommand extends ClientCommand {
   static override paths = [["scrub"]];
@@ -61,7 +57,7 @@ export class ScrubCommand extends ClientCommand {
         if (this.untilDone && scrub.unrepaired > 0) worst = worseOf(worst, unrepaired(scrub));
       }
       if (worst !== undefined) throw worst;
-      if (this.untilDone) await untilAlarmsEnd(client, nodes);
+      if (this.untilDone) await untilAlarmsEnd(client, nodes, "corrupt", "damaged-database");
       return Exit.DONE;
     });
   }
@@ -102,19 +98,6 @@ async function endOf(client: Client, node: NodeNumber, pass: number, show: (scru
     } catch (error) {
       if (codeOf(error) !== "CLUSTER_UNREACHABLE" || performance.now() - heardMs > AWAY_MS) throw error;
     }
-    await Bun.sleep(POLL_MS);
-  }
-}
-
-/**
- * Waits until the SuperNode has heard that the damage is repaired. Otherwise a `qdfs doctor` that follows at once would still
- * report it. The scrub's result stands even if an alarm stays, or no SuperNode answers.
- */
-async function untilAlarmsEnd(client: Client, nodes: readonly NodeNumber[]): Promise<void> {
-  const endMs = performance.now() + ALARMS_MS;
-  while (performance.now() < endMs) {
-    const status = await withTimeout(processTimers, endMs - performance.now(), client.status().catch(ignoreFailure));
-    if (!nodes.some((node) => alarmAbout(status, node, "corrupt", "damaged-database"))) return;
     await Bun.sleep(POLL_MS);
   }
 }
