@@ -41,10 +41,15 @@ async function serverOn(network: TestNetwork, sizes: readonly string[], firstCom
     async fill(objectSizes = [MIB, 60_000]) {
       for (const sizeBytes of objectSizes) expect(await objects.putIfRoom(machine, 1_000, sizeBytes)).toBe(false);
     },
-    /** Waits until the first disk has dropped the data that has moved away. */
-    async untilMoved() {
+    /** Waits until the disks have dropped the data that has moved away, which they do in several rounds. */
+    async untilMoved(copies = 1) {
       const freeMib = async () => Number(await shell("df --output=avail -m data1 | tail -1"));
       await until(async () => (await freeMib()) > 80 && (await machine.rows(["status"]))[0].rebalance === null, "data has moved");
+      const mostCopies = () => {
+        const chunks = [...sizes.keys()].map((index) => `data${index + 1}/dn1/chunks`).join(" ");
+        return shell(`find ${chunks} -ignore_readdir_race -type f -printf '%f\\n' | sort | uniq -c | sort -n | tail -1`);
+      };
+      await until(async () => Number.parseInt(await mostCopies(), 10) === copies, "no chunk has a spare copy");
     },
     /** Writes work before and after a restart with this command, and nothing is lost. */
     async expectRoom(command: string, copies = 1) {
@@ -93,7 +98,8 @@ for (const size of ["1g", "140m"])
     async () => {
       await using network = await TestNetwork.create(1);
       const server = await serverOn(network, ["180m", size]);
-      await server.fill();
+      // Chunks are placed at random. With chunks of 1 MiB, the share of a disk that holds only 50 MiB does not always fit on it.
+      await server.fill([MIB / 4, 60_000]);
       const started = await server.restart(TWO_DISKS);
       await started.says("the added disk is used for copies, not for room");
       for (const command of block("docs/operations/runbooks.md", "room").trim().split("\n"))
@@ -117,7 +123,7 @@ test.if(WITH_MACHINES)("two full disks get room from a third one, and keep two c
   await type(server.machine, "room", { "n=1": "n=2" });
   await started.says("the added disk is used for room: every file keeps 2 copies");
   expect(started.log()).not.toContain("adds copies");
-  await server.untilMoved();
+  await server.untilMoved(2);
   await server.expectRoom(command, 2);
 });
 
