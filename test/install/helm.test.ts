@@ -11,6 +11,7 @@ import { ROOT } from "../../src/tools/repository.ts";
 import { LONG } from "../support/long.ts";
 import { Network, unpackImage } from "./containers.ts";
 import { ControlPlane } from "./control-plane.ts";
+import { deletePods } from "./delete-pods.ts";
 import { imageArchive } from "./image-archive.ts";
 import { decoded, PodRunner } from "./pod-runner.ts";
 import { type Bucket, block, eventually, getObjects, putObjects, RunningProcess } from "./shell.ts";
@@ -67,7 +68,7 @@ const waits = () => runner.logs().split("This volume has no SuperNode").length -
 /** Deletes pods. Their successors do not start until `runner.held` is cleared. */
 async function takeDown(...names: string[]): Promise<void> {
   for (const name of names) runner.held.add(name);
-  await kubectl(`delete pod ${names.join(" ")}`);
+  await deletePods(kubectl, names.join(" "));
 }
 
 /** A place in a bucket, at each gateway to which the Service sends. */
@@ -401,8 +402,8 @@ describe.if(LONG)("the Helm chart", () => {
 
     step("one SuperNode goes on when the volumes of the two others are lost", async () => {
       const [before, waited] = [await untilThree(), waits()];
-      const [lose, choose, restart] = guide("lost-majority").split("\n");
-      await plane.run(lose);
+      const [loseFirst, loseSecond, choose, restart] = guide("lost-majority").split("\n");
+      await plane.run(`${loseFirst}\n${loseSecond}`);
       await eventually(async () => expect(waits()).toBe(waited + 2));
       await plane.run(`${choose}\n${restart}`);
       await eventually(async () => expect(JSON.parse(await qdfs("status --json", SUPERNODES[2])).supernodes).toHaveLength(1));

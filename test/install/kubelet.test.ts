@@ -11,6 +11,7 @@ import { VERSION } from "../../src/core/base/version.ts";
 import { ROOT } from "../../src/tools/repository.ts";
 import { LONG } from "../support/long.ts";
 import { RELEASE_0_7_0, releaseOf } from "../support/old-release.ts";
+import { deletePods } from "./delete-pods.ts";
 import { deriveImage, imageArchive } from "./image-archive.ts";
 import { type Bucket, bash, block, eventually, getObject, putObject, putObjects, RunningProcess } from "./shell.ts";
 
@@ -171,7 +172,7 @@ describe.if(LONG && hasCgroupV1)("the chart under a real kubelet", () => {
 
   step("the files and their three copies survive the deletion of every pod", async () => {
     await writeDuring(async () => {
-      await kubectl("delete pod --all");
+      await deletePods(kubectl, "--all");
       await untilServing(3);
     });
   });
