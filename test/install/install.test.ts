@@ -541,8 +541,9 @@ describe.if(LONG)("installation", () => {
       await podman.run(`podman load --input ${archive}`);
       const key = `-e MINIO_ROOT_USER=${KEY.accessKey} -e MINIO_ROOT_PASSWORD=${KEY.secretKey} -e QDFS_BUCKETS=uploads`;
       // A network of its own would need /dev/net/tun, which not every machine opens to its users.
+      // With --rm, the name may still be in use when `podman stop` returns (issue 22852 of Podman).
       const command = (flags: string) =>
-        `podman run --rm --pull=never --name qdfs --network=host --health-cmd 'qdfs health' ${key} ${flags} qdfs:${VERSION}`;
+        `podman run --replace --pull=never --name qdfs --network=host --health-cmd 'qdfs health' ${key} ${flags} qdfs:${VERSION}`;
       /** Runs the commands while a container is healthy, and returns its log. */
       const serve = async (flags: string, commands: string): Promise<string> => {
         await podman.run(command(`--detach --log-driver=k8s-file ${flags}`));
