@@ -51,7 +51,8 @@ export class ControlPlane implements AsyncDisposable {
     await eventually(() => this.run("kubectl get --raw /healthz"));
     const common = "--kubeconfig kubeconfig --leader-elect=false --secure-port 0";
     serve(`kube-controller-manager ${common} --root-ca-file cert --controllers ${CONTROLLERS.split(/\s+/)}`);
-    serve(`kube-scheduler ${common}`);
+    // The scheduler can miss that a claim has been bound (issue 73216 of Kubernetes). By default, it looks again after 5 minutes.
+    serve(`kube-scheduler ${common} --pod-max-in-unschedulable-pods-duration 10s`);
     // A controller creates this account. If a server ends instead, its output is the error.
     const working = eventually(() => this.call("GET", "/api/v1/namespaces/default/serviceaccounts/default"));
     await Promise.race([working, ...this.#servers.map((server) => server.ok())]);

@@ -101,7 +101,8 @@ describe.if(LONG && hasCgroupV1)("the chart under a real kubelet", () => {
         await body();
       } catch (error) {
         const logs = "kubectl -n storage logs -l app.kubernetes.io/name=qdfs --all-containers --prefix --ignore-errors";
-        console.error(await run(`kubectl get pods -A; ${logs}`).catch(String));
+        const events = "kubectl -n storage get events --field-selector type=Warning";
+        console.error(await run(`kubectl get pods,pvc -A; ${events}; ${logs}`).catch(String));
         throw error;
       }
     });

@@ -181,7 +181,9 @@ boot() {
   await kubectl get --raw /readyz
   serve kube-controller-manager --kubeconfig kubeconfig --leader-elect=false --secure-port 0 --root-ca-file cert \
     --flex-volume-plugin-dir /var/lib/kubelet/flex
-  serve kube-scheduler --kubeconfig kubeconfig --leader-elect=false --secure-port 0
+  # The scheduler can miss that a claim has been bound (issue 73216 of Kubernetes). By default, it looks again after 5 minutes.
+  serve kube-scheduler --kubeconfig kubeconfig --leader-elect=false --secure-port 0 \
+    --pod-max-in-unschedulable-pods-duration 10s
   serve kubelet --kubeconfig kubeconfig --config kubelet.yaml --node-ip $IP
   serve kube-proxy --kubeconfig kubeconfig --oom-score-adj 0 --conntrack-max-per-core 0 \
     --conntrack-tcp-timeout-established 0 --conntrack-tcp-timeout-close-wait 0
