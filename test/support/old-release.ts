@@ -25,6 +25,8 @@ export const RELEASE_0_7_0 = { commit: "4a808ecf", level: 4 } as const;
 export const RELEASE_0_8_0 = { commit: "2f50978f", level: 4 } as const;
 /** This release adds checksums of records, `qdfs salvage`, `--prepare` and monthly generations of backups. */
 export const RELEASE_0_9_0 = { commit: "c2610316", level: 4 } as const;
+/** This release adds resting, `qdfs encrypt`, SSE-C and large inline files, and knows store level 6. */
+export const RELEASE_0_10_0 = { commit: "b32e4b10c", level: 4 } as const;
 
 const BUILD = `commit=$1 dir=$2 built=$3
   if [ -e "$built" ]; then exit; fi
