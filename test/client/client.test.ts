@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import type { Client } from "../../src/client/client.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
-import { FORMAT_LEVEL } from "../../src/core/cluster/levels/format-level.ts";
+import { FORMAT_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
 import { PATH_BYTES_MAX, RETRY_BASE_MS } from "../../src/core/limits.ts";
 import { ABSENT } from "../../src/core/register/ballot.ts";
 import { NodeState } from "../../src/core/wire/generated/messages.ts";

@@ -9,7 +9,7 @@ import { MapHolder } from "../../src/client/cluster/map-holder.ts";
 import { sleep } from "../../src/core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { checkedMap } from "../../src/core/cluster/levels/check-map.ts";
-import { FORMAT_LEVEL } from "../../src/core/cluster/levels/format-level.ts";
+import { FORMAT_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
 import { HEDGE_MS } from "../../src/core/limits.ts";
 import { HeardCounter } from "../../src/core/register/heard-counter.ts";
 import type { ClusterMap } from "../../src/core/wire/generated/messages.ts";

@@ -2,13 +2,11 @@
  * Addresses that lead to another cluster than the one that is meant, with real servers. A server that advertises the HTTP port of
  * another cluster looks just like one behind a tunnel, whose redirect names a port that a local server has.
  */
-import { afterEach, expect, spyOn, test } from "bun:test";
+import { afterEach, expect, test } from "bun:test";
 import { realRuntime } from "../../src/adapters/runtime/runtime.ts";
-import { GrpcConnection } from "../../src/adapters/transport/grpc/control.ts";
 import { GrpcServer } from "../../src/adapters/transport/grpc/server.ts";
 import { HttpBulkClient } from "../../src/adapters/transport/http/bulk-client.ts";
 import { HttpControlDialer } from "../../src/adapters/transport/http/control.ts";
-import * as hints from "../../src/adapters/transport/server-hints.ts";
 import { blockedNodesHint, blockedPortError } from "../../src/cli/base/blocked-ports.ts";
 import { FileMapCache } from "../../src/client/cluster/map-cache-files.ts";
 import { pinOwnCluster, unpinOwnCluster } from "../../src/client/cluster/own-cluster.ts";
@@ -78,21 +76,6 @@ test("neither clients nor joining servers follow a redirect into another cluster
   const withoutCluster = new GrpcServer(runtime, { ...ANY_PORTS, http: local.http, clusterId: () => "" });
   ends.push(() => withoutCluster.stop());
   await expectWrongRedirect(await withoutCluster.start());
-});
-
-test("only a server whose redirect names no cluster is asked for it over gRPC", async () => {
-  const local = await startSuperNode();
-  const distant = await startSuperNode({ advertiseHttp: local.http });
-  const { findHttpPort } = hints;
-  using grpcCalls = spyOn(GrpcConnection.prototype, "call");
-  using probes = spyOn(hints, "findHttpPort");
-  await connectTo(local.grpc);
-  expect(probes).toHaveBeenCalledTimes(1);
-  expect(grpcCalls).toHaveBeenCalledTimes(0);
-  probes.mockImplementation(async (...asked) => ({ ...(await findHttpPort(...asked)), clusterId: undefined }));
-  expect((await connectTo(local.grpc)).map.clusterId).toBe(local.clusterId);
-  expect(grpcCalls).toHaveBeenCalledTimes(1);
-  await expectWrongRedirect(distant.grpc);
 });
 
 test("a store that was created anew at an address is used, and then its DataNode stands in for it", async () => {

@@ -10,7 +10,6 @@ export async function movingCluster(keepVersions = 0) {
   const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, keepVersions });
   const [client, other] = [await cluster.client("one"), await cluster.client("other")];
   const until = <T>(promise: Promise<T>) => cluster.until(promise);
-  await until(client.requireFeature("fileSystem", "it works"));
   await until(other.refreshMap());
   const put = (path: string, text: string, options = {}) => until(client.put(path, Buffer.from(text), options));
   /** The content of each file below a directory, and "" for each marker, by the rest of its name. */

@@ -3,11 +3,9 @@ import { expect, test } from "bun:test";
 import { CLAIM_WATCHED_MS } from "../../src/client/files/rename-steps.ts";
 import { sleep } from "../../src/core/base/concurrency/sleep.ts";
 import { bucketName } from "../../src/core/base/register-name.ts";
-import { storeLevelOf } from "../../src/core/cluster/levels/store-level.ts";
 import { LOCK } from "../../src/core/cluster/retention/locks.ts";
 import { fileIdOf } from "../../src/core/register/file-id.ts";
 import { LONG } from "../support/long.ts";
-import { MemoryCluster } from "./memory-cluster.ts";
 import { ending, failAt, movingCluster, restoreStepsAfterEach, stopAfter, WATCHED } from "./rename-faults.ts";
 
 restoreStepsAfterEach();
@@ -238,18 +236,4 @@ test("versioning and locks keep a version even without the trash", async () => {
     expect(await until(client.head(`${at}/a`, { version: 1 }))).toMatchObject({ sizeBytes: 1, claim: null });
     expect((await until(client.head(`${at}/b`)))?.headers).toEqual({});
   }
-});
-
-test("the first move raises the store level; without a SuperNode, it works as a copy and a removal", async () => {
-  const cluster = new MemoryCluster();
-  const client = await cluster.client();
-  await cluster.until(client.put("/a", Buffer.from("a")));
-  const { raiseStoreLevel } = cluster.superNode;
-  cluster.superNode.raiseStoreLevel = () => new Promise(() => {});
-  expect((await cluster.until(client.move("/a", "/b"))).elapsedMs).toBeLessThan(2_000);
-  expect([storeLevelOf(cluster.superNode.map), (await cluster.until(client.head("/b")))?.fileId]).toEqual([0, ""]);
-  cluster.superNode.raiseStoreLevel = raiseStoreLevel;
-  await cluster.until(client.move("/b", "/c"));
-  expect(storeLevelOf(cluster.superNode.map)).toBe(1);
-  expect((await cluster.until(client.head("/c")))?.fileId).toHaveLength(16);
 });

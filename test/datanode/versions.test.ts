@@ -4,7 +4,7 @@ import type { Client } from "../../src/client/client.ts";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { archivedName, bucketName } from "../../src/core/base/register-name.ts";
-import { FORMAT_LEVEL } from "../../src/core/cluster/levels/format-level.ts";
+import { FORMAT_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../src/core/cluster/map/map.ts";
 import { LOCK } from "../../src/core/cluster/retention/locks.ts";
 import { HEAD_BYTES_MAX, METADATA_BYTES_MAX, SETTINGS_KNOWN_MS } from "../../src/core/limits.ts";

@@ -179,7 +179,6 @@ export function testServerPorts(file: string, mode: "secure" | "mixed"): void {
     "AddAccount",
     "RemoveAccount",
     "SetSecurity",
-    "RaiseStoreLevel",
     "RequireEncryption",
     "JoinSuperNode",
     "RemoveSuperNode",

@@ -1,4 +1,5 @@
 /** Both ends of a session, and the logic behind each, against a peer that sends anything. */
+
 import { beforeAll, describe, expect } from "bun:test";
 import fc from "fast-check";
 import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
@@ -9,6 +10,7 @@ import type { ServerWire, WireEvents } from "../../src/adapters/transport/sessio
 import type { Client } from "../../src/client/client.ts";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
+import { STORE_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
 import { HeardCounter } from "../../src/core/register/heard-counter.ts";
 import { batchCodec } from "../../src/core/wire/codec.ts";
 import { errorOf } from "../../src/core/wire/failure.ts";
@@ -21,7 +23,7 @@ import { anyFields, anyMessage, changedBytes, encodePlainly, SENSIBLE } from "./
 const fuzz = fuzzing(import.meta.path);
 beforeAll(() => warmUpChecksums(8));
 
-const HELLO = encodePlainly("Batch", { counter: 1, hello: { clusterId: "", node: 0, version: "0" } });
+const HELLO = encodePlainly("Batch", { counter: 1, hello: { clusterId: "", node: 0, version: "0", storeLevel: STORE_LEVEL } });
 const batch = anyMessage("Batch", SENSIBLE);
 const anyBatch = fc.oneof(
   { weight: 6, arbitrary: batch },
@@ -103,7 +105,7 @@ describe("the dialling end", () => {
         events = told;
         return { write: () => true, close: () => {} };
       };
-      const hello = () => ({ clusterId: "", node: 0, version: "0" });
+      const hello = () => ({ clusterId: "", node: 0, version: "0", storeLevel: STORE_LEVEL });
       const session = new BatchedSession("peer:1", undefined, { runtime, counter: new HeardCounter(), hello, dial }, () => {});
       const body: RequestBody = { read: { path: "/f", want: Want.HEAD, version: 0 } };
       const ends = timeouts.map((timeoutMs) => outcomeOfPromise(session.call(1, body, timeoutMs)));

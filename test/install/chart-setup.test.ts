@@ -72,7 +72,6 @@ for (const [kind, account] of [
         await keys.put({ ...WRITER, name: account }, { accessKey: "first", secretKey: "the-first-secret" });
         expect((await setUp("first", "an-older-secret")).stderr).toContain("store level 0");
         expect((await s3.client.refreshMap()).storeLevel ?? 0).toBe(0);
-        await s3.client.requireFeature("severalSuperNodes", "a cluster can have the chart's three SuperNodes");
       }
 
       await expectRoot("first", "the-first-secret");

@@ -545,7 +545,7 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     name: "level-without-a-fence",
     wrong: "a coordinator that missed the map with a new format level changes files (P37)",
     edits: [
-      { file: "src/core/cluster/levels/format-level.ts", find: "map.partitions.map(renumbered)", replace: "map.partitions" },
+      { file: "src/core/cluster/levels/store-level.ts", find: "map.partitions.map(renumbered)", replace: "map.partitions" },
     ],
     test: "test/datanode/versions.test.ts",
   },

@@ -8,7 +8,7 @@ import { type MemoryListener, MemoryNetwork } from "../../src/adapters/transport
 import { MemorySessionDialer } from "../../src/adapters/transport/memory/session.ts";
 import { SessionBudget } from "../../src/adapters/transport/session/budget.ts";
 import { codeOf } from "../../src/core/base/errors.ts";
-import { FORMAT_LEVEL } from "../../src/core/cluster/levels/format-level.ts";
+import { FORMAT_LEVEL, STORE_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
 import { votersOf } from "../../src/core/cluster/map/supernodes.ts";
 import type { Retention } from "../../src/core/cluster/retention/retention.ts";
 import { HeardCounter } from "../../src/core/register/heard-counter.ts";
@@ -121,7 +121,7 @@ export class MembersCluster {
       const own = { diskId, incarnation: runtime.endpoint, alone: true, early: front, address, timeoutMs: 5_000 };
       const map = first ?? (await beginMap({ runtime, control, maps, ...flags, join, ...own }));
       const counter = new HeardCounter();
-      const hello = () => ({ clusterId: map.clusterId, node: 0, version: "test" });
+      const hello = () => ({ clusterId: map.clusterId, node: 0, version: "test", storeLevel: STORE_LEVEL });
       const dialer = new MemorySessionDialer(this.network, runtime.endpoint, runtime, counter, hello);
       const sign = (issued: ClusterMap) => signed(this.#noted(issued));
       const stores = { maps, events, catalogue: new MemoryCatalogueStore(this.#starts.toString(16)) };

@@ -6,8 +6,7 @@ import { NO_BYTES } from "../../src/core/base/bytes.ts";
 import { sleep } from "../../src/core/base/concurrency/sleep.ts";
 import { codeOf, type ErrorCode, messageOf, QdfsError } from "../../src/core/base/errors.ts";
 import type { NodeNumber, Path } from "../../src/core/base/ids.ts";
-import { FORMAT_LEVEL } from "../../src/core/cluster/levels/format-level.ts";
-import { STORE_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
+import { FORMAT_LEVEL, STORE_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
 import { partitionOf } from "../../src/core/cluster/map/map.ts";
 import { parseQuorumSpec } from "../../src/core/cluster/quorum/quorum-spec.ts";
 import type { Session, SessionDialer } from "../../src/core/ports.ts";
@@ -167,7 +166,7 @@ export class ScriptedNode {
   }
 }
 
-type Settings = Pick<SuperNodeParts, "expect" | "replaceAfterMs" | "foundsAtHighestLevel">;
+type Settings = Pick<SuperNodeParts, "expect" | "replaceAfterMs">;
 
 export class ScriptedCluster implements SessionDialer {
   readonly runtime = new FakeRuntime();

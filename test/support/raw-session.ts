@@ -1,7 +1,9 @@
 /** A session over a WebSocket whose bytes are written by hand. Its answers stay unread until the test resumes the socket. */
+
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { parseAddress } from "../../src/core/base/units.ts";
+import { STORE_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
 import { batchCodec } from "../../src/core/wire/codec.ts";
 
 export interface RawSession {
@@ -18,7 +20,7 @@ export async function rawSession(address: string, clusterId: string): Promise<Ra
   await once(socket, "data");
   socket.pause();
   const send = (message: Buffer): void => void socket.write(frame(message));
-  send(batchCodec.encode({ counter: 1, hello: { clusterId, node: 0, version: "" } }));
+  send(batchCodec.encode({ counter: 1, hello: { clusterId, node: 0, version: "", storeLevel: STORE_LEVEL } }));
   return { socket, send };
 }
 

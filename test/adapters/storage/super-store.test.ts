@@ -12,7 +12,7 @@ import { CATALOGUE_MIGRATIONS } from "../../../src/adapters/storage/supernode/ca
 import { SqliteCatalogueStore } from "../../../src/adapters/storage/supernode/catalogue-store.ts";
 import { SqliteEventStore } from "../../../src/adapters/storage/supernode/event-store.ts";
 import { MAP_MIGRATIONS, SqliteMapStore } from "../../../src/adapters/storage/supernode/map-store.ts";
-import { FORMAT_LEVEL } from "../../../src/core/cluster/levels/format-level.ts";
+import { FORMAT_LEVEL } from "../../../src/core/cluster/levels/store-level.ts";
 import { mapCodec } from "../../../src/core/wire/codec.ts";
 import { LONG } from "../../support/long.ts";
 import { refusalOf } from "../../support/refusal.ts";

@@ -61,16 +61,6 @@ test.concurrent("a host that accepts the connection and stays silent is given up
   mute.close();
 });
 
-test("a server that only speaks gRPC is called over gRPC", async () => {
-  const runtime = realRuntime("quiet");
-  const getMap = () => Promise.reject(new QdfsError("NOT_FOUND", "here I am"));
-  const server = new GrpcServer(runtime, { host: "127.0.0.1", port: 0, control: { getMap } });
-  const connection = new HttpControlDialer(runtime).connect(await server.start());
-  expect(await codeFrom(connection.getMap())).toBe("NOT_FOUND");
-  connection.close();
-  server.stop();
-});
-
 test("the leader's call has room for a map with 1,000 DataNodes and 1,000 large accounts, but other calls stay small", async () => {
   const lead = async ({ proposed, inForce }) => {
     throw new QdfsError("NOT_FOUND", `${proposed.nodes.length} and ${inForce.accounts.length}`);

@@ -1,8 +1,6 @@
 /** The rules by which SuperNodes choose maps and change their voters (P25, P26, P29, P32). */
 import { describe, expect, test } from "bun:test";
 import { checkedMap } from "../../../src/core/cluster/levels/check-map.ts";
-import { levelOf, withLevel } from "../../../src/core/cluster/levels/format-level.ts";
-import { withStoreLevel } from "../../../src/core/cluster/levels/store-level.ts";
 import {
   isMajority,
   isRemovedMember,
@@ -122,13 +120,6 @@ test("a member that goes on alone strikes off the others, also those that it nev
     false,
     true,
   ]);
-});
-
-test("a level rises only when all SuperNodes know it", () => {
-  const nodes = IN_FORCE.nodes.map((node) => ({ ...node, format: 4, storeLevel: 1 }));
-  const map = { ...IN_FORCE, nodes, format: 2, storeLevel: 0, members: [member(1), { ...member(2), format: 3, storeLevel: 0 }] };
-  expect(levelOf(withLevel(map))).toBe(3);
-  expect(() => withStoreLevel(map, 1)).toThrow("sn-2");
 });
 
 test("a map whose members have no voters, or that counts a voter twice, is invalid", () => {

@@ -7,7 +7,6 @@ import { withStanding } from "../../../src/core/cluster/membership/leave.ts";
 import { diagnose } from "../../../src/core/doctor/diagnose.ts";
 import { headline } from "../../../src/core/doctor/headline.ts";
 import { healthRows } from "../../../src/core/doctor/health-rows.ts";
-import { storeLevelFindings } from "../../../src/core/doctor/store-level.ts";
 import { failuresTolerated } from "../../../src/core/register/redundancy.ts";
 import { Standing, type StorageStatus } from "../../../src/core/wire/generated/messages.ts";
 import { statusOf } from "../../../src/frontends/console/cluster/status.ts";
@@ -106,17 +105,6 @@ test("a note names the upgrade of the store if direct shards would gain from it,
   expect(note({})).toMatchObject({ severity: "note", fix: [expect.stringMatching(/^qdfs upgrade-store .*0\.9\.0/)] });
   for (const other of [{ directShards: false }, { storeLevel: 6 }, { ofNodes: 5 }, { ofSuperNode: 0 }])
     expect(note(other), JSON.stringify(other)).toBeUndefined();
-});
-
-test("a store with one DataNode gets the note for its inline limit", () => {
-  const examples = (count: number, storeLevel: number) => {
-    const { map, status, ...rest } = observationsOf({ nodes: 3 });
-    const nodes = map.nodes.slice(0, count).map((node) => ({ ...node, storeLevel: 6 }));
-    const supernodes = [{ number: 1, address: "s:1", leads: true, votes: true, up: true, storeLevel: 6 }];
-    return storeLevelFindings({ ...rest, map: { ...map, nodes, storeLevel }, status: { ...status, supernodes } })[0]?.examples;
-  };
-  expect(examples(1, 5)).toEqual([expect.stringContaining("puts of 64 KiB to 255 KiB")]);
-  expect([examples(1, 6), examples(3, 5)]).toEqual([undefined, undefined]);
 });
 
 test("the console suggests a code with direct shards before anything is stored", () => {

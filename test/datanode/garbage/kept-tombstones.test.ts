@@ -17,7 +17,6 @@ async function belowEraseFloor(nodes: number) {
   const garbage = { tombstoneGraceMs: 5_000, orphanAgeMs: 0 };
   const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes, partitions: 1, isOpen: true, garbage });
   const client = await cluster.client();
-  await cluster.until(client.requireFeature("leftOutObjects", ""));
   await cluster.until(new Buckets(client, cluster.runtime).create("copy", "", false, { keep: { forMs: DAY_MS } }));
   await cluster.until(client.leftOut.add(MARKED));
   for (const path of [KEPT, ERASED]) {

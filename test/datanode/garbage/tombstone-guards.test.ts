@@ -66,7 +66,6 @@ test("a deleted file in a bucket with versioning never leaves the trash", async 
 
 test("the mark of a left-out object outlasts the trash and a purge", async () => {
   const { client, until, skip, run } = await collectingCluster({ isOpen: true });
-  await until(client.requireFeature("leftOutObjects", ""));
   await until(client.leftOut.add("/b/f"));
   await run(COLLECTOR);
   skip(8 * DAY_MS);

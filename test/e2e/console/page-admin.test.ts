@@ -397,7 +397,6 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
 
   test("one machine is described by its capacity, mirrors and backup, without partitions and quorums", async () => {
     const source = "https://s3.example.com/photos";
-    await served.s3.client.requireFeature("mirrors", "a bucket can be mirrored");
     const state = { source, beganAtMs: 1, owner: "", beatAtMs: 1, reachedAtMs: Date.now(), comparedAtMs: 0, failed: [] };
     await mirrorRegister(served.s3.client, LONG_NAME).replace(undefined, state);
     await served.buckets.change(LONG_NAME, () => ({ copyOf: source }), "test");

@@ -1,10 +1,12 @@
 /** Clients that are not ours: standard ones that ask for health and reflection, and broken ones that send anything. */
+
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { status } from "@grpc/grpc-js";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { parseAddress } from "../../../src/core/base/units.ts";
+import { STORE_LEVEL } from "../../../src/core/cluster/levels/store-level.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { bytesOf, putText, startSmallCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
@@ -110,7 +112,7 @@ describe("a broken client does no harm when it", () => {
       using client = new PlainClient(cluster.node(0).ready.grpc);
       const stream = client.session();
       const end = endOf(stream);
-      stream.write(batchOf({ counter: 1, hello: { clusterId: "", node: 0, version: "0" } }));
+      stream.write(batchOf({ counter: 1, hello: { clusterId: "", node: 0, version: "0", storeLevel: STORE_LEVEL } }));
       stream.write(Buffer.concat([Buffer.of(0x1a, message.length), message]));
       stream.write(Buffer.concat([Buffer.of(0x2a, 4, 0x0a, 2), Buffer.from("/x")])); // a hint without a ballot
       expect(await end).toBe(status.INVALID_ARGUMENT);
@@ -153,7 +155,7 @@ describe("a broken client does no harm when it", () => {
     stream.on("error", () => {
       open = false;
     });
-    stream.write(batchOf({ counter: 1, hello: { clusterId: "", node: 0, version: "0" } }));
+    stream.write(batchOf({ counter: 1, hello: { clusterId: "", node: 0, version: "0", storeLevel: STORE_LEVEL } }));
     const endMs = performance.now() + FLOOD_MS;
     while (open && performance.now() < endMs) {
       if (stream.write(message)) await new Promise((resolve) => setImmediate(resolve));

@@ -7,7 +7,7 @@ import { appendFileSync, mkdirSync, readFileSync, readlinkSync, renameSync, stat
 import { join } from "node:path";
 import { connect } from "../../../src/client/connect.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
-import { FORMAT_LEVEL, levelOf } from "../../../src/core/cluster/levels/format-level.ts";
+import { FORMAT_LEVEL, levelOf } from "../../../src/core/cluster/levels/store-level.ts";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";

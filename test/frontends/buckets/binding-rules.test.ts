@@ -56,7 +56,6 @@ const command = async (...args: string[]) => (await runCli([...args, "--supernod
 beforeAll(async () => {
   served = cleanup.use(await SharedConsole.start("secure"));
   admin = served.s3.client;
-  await admin.requireFeature("fileSystem", "it can be mounted");
   for (const [name, settings] of Object.entries(BUCKETS)) await store(name, settings);
   const prefixes = [...Object.keys(BUCKETS), "shared"].map((name) => `/${name}/part`);
   folderToken = (await newToken(admin, [served.address], { name: "part", role: "writer", prefixes, untilMs: 0 })).token;

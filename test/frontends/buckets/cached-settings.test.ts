@@ -25,7 +25,6 @@ async function start(nodes = 1) {
   const sibling = await gateway("sibling", new CacheGroup("port", runtime.timers));
   const own = await gateway("own", new CacheGroup("port", runtime.timers, () => sibling.group.drop()));
   const run = <Result>(work: Promise<Result>) => cluster.until(work);
-  await run(own.client.requireFeature("versioning", "it is tested"));
   await run(own.buckets.create("data", ""));
   const waits = async (change: () => Promise<unknown> = () => own.buckets.setVersioning("data", true, "")) => {
     const beganMs = runtime.clock.monotonicMs();

@@ -26,7 +26,6 @@ const head = (path: string) => served.s3.client.head(path);
 beforeAll(async () => {
   served = await SharedConsole.start("open");
   const { buckets, s3 } = served;
-  await s3.client.requireFeature("fileSystem", "it can be mounted");
   await Promise.all([
     buckets.create("plain", ""),
     buckets.create("small", "", false, withQuota(CONTENT.length - 1)),

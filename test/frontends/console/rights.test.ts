@@ -145,7 +145,6 @@ test("a token for a part of a bucket, which cannot read its settings, can open, 
     expect((await visitor.call("GET keeping", { path: "/photos/part" })).json).toMatchObject({ keeps: "unknown" });
     expect((await visitor.call("POST remove", file)).json).toMatchObject({ isInTrash: true });
 
-    await served.s3.client.requireFeature("mirrorKeep", "a bucket can keep its past");
     await served.buckets.changeEverywhere("photos", () => ({ keep: { forMs: 3_600_000, sinceMs: 1, isOwn: true } }), "");
     const purged = await visitor.call("POST purge-files", {}, [{ ...file, version: 2 }]);
     await served.buckets.change("photos", () => ({ keep: undefined }), "");

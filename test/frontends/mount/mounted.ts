@@ -72,7 +72,6 @@ export class Stage {
     const machine = async (name: string): Promise<Machine> => {
       const cache = openChunkCache(undefined, { memoryBytes: MIB, diskBytes: 0 }, cluster.runtime.log);
       const client = await cluster.client(name, TIMEOUT_MS, cache);
-      await cluster.until(client.requireFeature("fileSystem", "it can be mounted"));
       return { name, client };
     };
     return { cluster, a: await machine("a"), b: await machine("b"), client: await cluster.client() };

@@ -41,7 +41,6 @@ beforeAll(async () => {
   world = await World.start();
   const [client, runtime] = [world.served.client, realRuntime("quiet")];
   store = { client, runtime, buckets: new Buckets(client, runtime) };
-  await client.requireFeature("mirrorKeep", "a bucket can keep its past");
   await store.buckets.create("kept", "", false, { keep: { forMs: DAY_MS, sinceMs: Date.now(), isOwn: true } });
   await store.buckets.create("plain", "");
 });

@@ -6,7 +6,7 @@ import { warnOfChangedKeys } from "../../../src/cli/output/access-warnings.ts";
 import { applyOptions, parseOptions } from "../../../src/frontends/buckets/bucket-options.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { checkOptions } from "../../../src/frontends/buckets/check-options.ts";
-import { createForMinio, LEVEL_NOTICE } from "../../../src/frontends/buckets/leading-slashes.ts";
+import { createForMinio } from "../../../src/frontends/buckets/leading-slashes.ts";
 import { importUsers } from "../../../src/frontends/iam/gains/import-users.ts";
 import { describeAccess } from "../../../src/frontends/iam/gains/report.ts";
 import { UserAdministration } from "../../../src/frontends/iam/users/administration.ts";
@@ -39,8 +39,8 @@ async function keysIn(bucket: string) {
   return (await s3.send("GET", `/${bucket}`)).xml?.all("Contents").map((one) => one.textOf("Key"));
 }
 
-test("only a new bucket gets the setting, and the new store level is reported once", async () => {
-  expect([said, s3.client.map.storeLevel]).toEqual([[LEVEL_NOTICE], 5]);
+test("only a new bucket gets the setting", async () => {
+  expect(said).toEqual([]);
   await fromMinio("usual");
   expect(said.at(-1)).toContain("qdfs bucket set usual --leading-slashes drop");
   for (const key of ["/a", "a"]) await s3.send("PUT", `/usual/${key}`, key);

@@ -106,7 +106,6 @@ test("a webhook is notified of the successful reads that its rule matches", asyn
 test("an object that is fetched after a move is not announced, but one that is restored later is", async () => {
   const buckets = new Buckets(s3.client, realRuntime("warn"));
   const putOld = (key) => s3.client.put(`/moved/${key}`, Buffer.from("old"), { originalAtMs: 1_000_000 });
-  await s3.client.requireFeature("leftOutObjects", "it works");
   await buckets.changeEverywhere("moved", () => ({ leftOut: "pending" }), "");
   await putOld("fetched");
   await s3.send("DELETE", "/moved/fetched");

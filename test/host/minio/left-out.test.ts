@@ -29,7 +29,6 @@ async function moved(keys: readonly string[], versions: readonly (string | undef
   const site = await openSite({ hasVersions, shape: { partitions: LONG ? 64 : 8 } });
   const { client, runtime, source, until } = site;
   for (const key of keys) for (const content of versions) source.write(key, content);
-  await until(client.requireFeature("leftOutObjects", "it works"));
   const record = (hasList: boolean) =>
     until(new LeftOutRecord(client, BUCKET).add(keys.map(pathOf), hasList, "", () => undefined));
   await record(false);
@@ -209,7 +208,6 @@ test("reads and conditional writes say that an object is left out, until it is f
 
 test.if(LONG)("S3 never answers that a left-out object is absent", async () => {
   await using s3 = await ServedS3.start();
-  await s3.client.requireFeature("leftOutObjects", "it works");
   await s3.client.leftOut.add("/data/a");
   await new Buckets(s3.client, realRuntime("quiet")).create("data", "", false, { leftOut: "pending" });
   for (const [method, path, headers] of [

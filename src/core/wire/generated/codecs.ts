@@ -3030,33 +3030,6 @@ function readSetSecurityReply(r: StrictReader, outer: number): Message {
   return m;
 }
 function writeSetSecurityReply(_w: DirectWriter, _m: Message): void {}
-function readRaiseStoreLevelRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { level: 0 };
-  while (r.pos < r.len) {
-    const tag = r.exact32();
-    switch (tag) {
-      case 8: m.level = r.uint32(); break;
-      default: r.skip(tag);
-    }
-  }
-  r.len = outer;
-  return m;
-}
-function writeRaiseStoreLevelRequest(w: DirectWriter, m: Message): void {
-  if (m.level != null) w.uint32(8).uint32(m.level);
-}
-function readRaiseStoreLevelReply(r: StrictReader, outer: number): Message {
-  const m: Message = {  };
-  while (r.pos < r.len) {
-    const tag = r.exact32();
-    switch (tag) {
-      default: r.skip(tag);
-    }
-  }
-  r.len = outer;
-  return m;
-}
-function writeRaiseStoreLevelReply(_w: DirectWriter, _m: Message): void {}
 function readUpgradeStoreRequest(r: StrictReader, outer: number): Message {
   const m: Message = { level: 0, dryRun: false };
   while (r.pos < r.len) {
@@ -6498,8 +6471,6 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   MapSignature: { read: readMapSignature, write: writeMapSignature },
   SetSecurityRequest: { read: readSetSecurityRequest, write: writeSetSecurityRequest },
   SetSecurityReply: { read: readSetSecurityReply, write: writeSetSecurityReply },
-  RaiseStoreLevelRequest: { read: readRaiseStoreLevelRequest, write: writeRaiseStoreLevelRequest },
-  RaiseStoreLevelReply: { read: readRaiseStoreLevelReply, write: writeRaiseStoreLevelReply },
   UpgradeStoreRequest: { read: readUpgradeStoreRequest, write: writeUpgradeStoreRequest },
   UpgradeStoreReply: { read: readUpgradeStoreReply, write: writeUpgradeStoreReply },
   RequireEncryptionRequest: { read: readRequireEncryptionRequest, write: writeRequireEncryptionRequest },

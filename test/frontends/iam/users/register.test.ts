@@ -7,7 +7,6 @@ import { serveUpS3 } from "../../../../src/cli/serve/up-s3.ts";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
 import { USERS } from "../../../../src/core/base/register-name.ts";
 import { USERS_ACCOUNT } from "../../../../src/core/cluster/accounts.ts";
-import { hasFeature } from "../../../../src/core/cluster/levels/features.ts";
 import { policyFindings } from "../../../../src/core/doctor/policies.ts";
 import { USERS_KNOWN_MS } from "../../../../src/core/limits.ts";
 import { SecurityMode } from "../../../../src/core/wire/generated/messages.ts";
@@ -30,12 +29,11 @@ import { POLICY, runtime, waits } from "./fixtures.ts";
 const OPTIONS = { isS3Key: () => false };
 const ALL = { prefixes: ["/"], untilMs: 0 };
 
-test("in an open cluster, only a stored change raises the store level, and racing managers lose nothing", async () => {
+test("in an open cluster, racing managers lose nothing", async () => {
   await using s3 = await ServedS3.start();
   const manager = () => new UserRegister(s3.client, runtime, undefined);
   expect((await manager().read()).users.serial).toBe(0);
   await expect(manager().change(removeUser("anna"), OPTIONS)).rejects.toMatchObject({ refusal: "NoSuchUser" });
-  expect(hasFeature(await s3.client.refreshMap(), "users")).toBe(false);
 
   waits.length = 0;
   const names = ["anna", "bert", "carl", "dora", "anna"];
@@ -160,7 +158,7 @@ test("users from the open time are in force only after exactly they were confirm
 test("a failure to create the account of the users is reported, unless another admin has just created it", async () => {
   const ensureWith = (code) => {
     const addAccount = () => Promise.reject(new QdfsError(code, "injected"));
-    return ensureUsersAccount({ accounts: async () => [], requireFeature: async () => {}, addAccount }, runtime);
+    return ensureUsersAccount({ accounts: async () => [], addAccount }, runtime);
   };
   await expect(ensureWith("CLUSTER_UNREACHABLE")).rejects.toMatchObject({ code: "CLUSTER_UNREACHABLE" });
   expect(await ensureWith("ALREADY_EXISTS")).toBe(true);

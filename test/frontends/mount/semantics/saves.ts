@@ -1,7 +1,7 @@
-import { describe, expect, test } from "bun:test";
+import { describe, expect } from "bun:test";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
 import { ROOT_NODE } from "../../../../src/frontends/mount/types.ts";
-import { before, CHUNK, errnoOf, it, Stage, textOf } from "../mounted.ts";
+import { before, CHUNK, errnoOf, it, textOf } from "../mounted.ts";
 
 const WRITE_BACK_MS = 300;
 let lastChild = 10_000;
@@ -96,7 +96,6 @@ describe("one save is one version", () => {
   it("a put cannot replace the version of another author", async (scene) => {
     const { a, client, root } = scene;
     await a.writeFile("f", "theirs");
-    await client.requireFeature("replacingVersions", "it can be replaced");
     const { version, operation, fileId } = await client.head(`${root}/f`);
     const ifVersion = { version, random: operation.random };
     await client.put(`${root}/f`, Buffer.from("mine"), { ifVersion, fileId, by: "somebody", replaces: true });
@@ -111,21 +110,6 @@ describe("one save is one version", () => {
     expect(await history(scene, "f")).toEqual(["copy"]);
     expect(await client.versionAtTime(`${root}/f`, earlierMs)).toEqual({ version: undefined, isDropped: false });
   });
-
-  test(
-    "if the store level cannot rise, every close adds a version, and nothing is written back",
-    new Stage().scene(async (scene) => {
-      const a = await scene.mount({ writeBackMs: WRITE_BACK_MS });
-      a.client.requireFeature = () => Promise.reject(new QdfsError("WRONG_STATE", "a server is too old"));
-      const file = await a.open("f", "a");
-      for (const piece of ["1", "2"]) await child(file, piece);
-      await file.write("3");
-      await scene.wait(3 * WRITE_BACK_MS);
-      expect(await history(scene, "f")).toEqual(["1", "12"]);
-      await file.close();
-      expect(await history(scene, "f")).toEqual(["1", "12", "123"]);
-    }),
-  );
 });
 
 for (const sizeBytes of [3, 2 * CHUNK])

@@ -118,7 +118,6 @@ test("a mirror of an earlier release keeps its retention and store level until -
   const site = await open();
   const { address: source } = site.source;
   const state = { source, beganAtMs: 1, owner: "", beatAtMs: 0, reachedAtMs: 0, comparedAtMs: 0, failed: [] };
-  await site.until(site.client.requireFeature("mirrors", ""));
   await site.until(site.buckets.create(BUCKET, "", false, { copyOf: source }));
   await site.until(mirrorRegister(site.client, BUCKET).replace(undefined, state));
   await site.start();
@@ -138,7 +137,6 @@ test.each([
   [true, 30 * DAY_MS, 3],
 ])("a new bucket of a source that an earlier release has mirrored; named: %p", async (beginsAgain, keepMs, level) => {
   const site = await open();
-  await site.until(site.client.requireFeature("mirrors", ""));
   await site.until(site.buckets.create("older", "", false, { copyOf: "http://source.test/older" }));
   await site.start({ beginsAgain });
   await site.caughtUp();

@@ -1,7 +1,5 @@
 /** Which copies of a bucket drop leading slashes. */
-import { expect, spyOn, test } from "bun:test";
-import { QdfsError } from "../../../../src/core/base/errors.ts";
-import { LEVEL_NOTICE } from "../../../../src/frontends/buckets/leading-slashes.ts";
+import { expect, test } from "bun:test";
 import { copyBucket } from "../../../../src/frontends/s3/import/copy-bucket.ts";
 import { BUCKET, openSite } from "./site.ts";
 
@@ -45,18 +43,15 @@ test("a mirror of MinIO creates its bucket with the setting", async () => {
   expect(await drops(site)).toBe(true);
 });
 
-test.each([false, true])(
-  "a new bucket of an older mirror raises the store level only if it is named: %p",
-  async (beginsAgain) => {
-    const site = await openSite();
-    Object.assign(site.source, { isMinio: true, hasFeed: false });
-    await site.until(site.buckets.create("older", "", false, { copyOf: site.source.address.replace(BUCKET, "older") }));
-    const { client } = await site.start({ beginsAgain });
-    site.wait(10_000);
-    expect(await site.status()).toBeDefined();
-    expect([await drops(site), client.map.storeLevel === 5]).toEqual([beginsAgain, beginsAgain]);
-  },
-);
+test.each([false, true])("a new bucket of an older mirror drops leading slashes only if it is named: %p", async (beginsAgain) => {
+  const site = await openSite();
+  Object.assign(site.source, { isMinio: true, hasFeed: false });
+  await site.until(site.buckets.create("older", "", false, { copyOf: site.source.address.replace(BUCKET, "older") }));
+  await site.start({ beginsAgain });
+  site.wait(10_000);
+  expect(await site.status()).toBeDefined();
+  expect(await drops(site)).toBe(beginsAgain);
+});
 
 test.each([
   [{}, true],
@@ -64,19 +59,6 @@ test.each([
   [{ directory: `/${BUCKET}/folder` }, false],
 ])("an import from MinIO with %j turns the setting on: %p", async (options, isOn) => {
   const site = await openSite();
-  const said = await importFromMinio(site, options);
-  expect([await drops(site), said.includes(LEVEL_NOTICE), site.client.map.storeLevel === 5]).toEqual([
-    isOn,
-    isOn || "dryRun" in options,
-    isOn,
-  ]);
-});
-
-test("while a server is too old, an import copies the objects and says how to turn the setting on later", async () => {
-  const site = await openSite({ hasVersions: false });
-  using _ = spyOn(site.client, "requireFeature").mockImplementation(async (feature) => {
-    if (feature === "leadingSlashes") throw new QdfsError("WRONG_STATE", "Upgrade dn-1");
-  });
-  expect(await importFromMinio(site)).toMatch(/Upgrade dn-1.*--leading-slashes drop/);
-  expect([await drops(site), await site.contents("a")]).toEqual([false, ["text"]]);
+  await importFromMinio(site, options);
+  expect(await drops(site)).toBe(isOn);
 });

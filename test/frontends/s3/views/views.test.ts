@@ -39,7 +39,6 @@ async function withSettings(settings: object) {
 beforeAll(async () => {
   world = await World.start();
   buckets = new Buckets(world.served.client, runtime);
-  await world.served.client.requireFeature("mirrorKeep", "a bucket can keep its past");
   await buckets.create("photos", "", false, { keep: { forMs: DAY_MS, sinceMs: Date.now(), isOwn: true } });
   await buckets.create("plain", "");
   const headers = { "x-amz-tagging": "team=old", "x-amz-meta-note": "old", "x-amz-acl": "public-read" };

@@ -23,7 +23,6 @@ const POLICY = policyName("/docs");
 /** An empty store, and the backup of another one, whose bucket "docs" has a quota and the file "a". */
 async function storeWithBackup({ settings = {}, policy = undefined, hasTakenOver = true } = {}) {
   const [old, site] = [await openSite(), await openSite()];
-  for (const one of [old, site]) await one.until(one.client.requireFeature("bucketPolicies", "a bucket can have a policy"));
   await old.until(old.buckets.create("docs", "", false, { quotaBytes: 100, ...settings }));
   await old.put("/docs/a", "saved");
   if (policy !== undefined) await old.put(POLICY, policy);

@@ -94,7 +94,6 @@ test.each([
   ["a user", "users", "users"],
 ])("a restored policy is in force only if its author is: %s", async (_, savedKind, kind) => {
   const { client, runtime, until } = await openSite();
-  await until(client.requireFeature("bucketPolicies", "a bucket can have a policy"));
   const plan = { ...bucketWith([allow("docs/*")], savedKind), isNew: true, settings: defaultSettings(0) };
   await until(restoreBuckets({ client, runtime, by: "" }, [plan], settingsWith()));
   const { settings } = await until(readStoreSettings(client, runtime, ["docs"]));
@@ -103,7 +102,6 @@ test.each([
 
 test("a policy of the saved root key gets the newest root key as its author", async () => {
   const { client, runtime, buckets, until } = await openSite();
-  await until(client.requireFeature("bucketPolicies", "a bucket can have a policy"));
   const plan = { ...SHARED, isNew: true, settings: defaultSettings(0) };
   const rootKeys = ["older", "newest"].map((name) => ({ name, accessKey: name }));
   await until(restoreBuckets({ client, runtime, by: "" }, [plan], settingsWith({ rootKeys })));

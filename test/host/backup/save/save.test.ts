@@ -120,7 +120,6 @@ test("an incomplete listing makes no generation, and the next run continues wher
 
 test.if(LONG)("an object that a move has left out makes the backup incomplete until it is written", async () => {
   const { client, until, ...site } = await openSite();
-  await until(client.requireFeature("leftOutObjects", "it works"));
   await until(new LeftOutRecord(client, "photos").add(["/photos/a"], false, "", () => undefined));
   await until(site.buckets.create("photos", "", false, { leftOut: "pending" }));
   expect((await site.save()).generation).toMatchObject({ problemCount: 1, problems: [{ path: "/photos/a" }] });
