@@ -4,14 +4,11 @@ import type { BucketSettings } from "./settings.ts";
 
 /** The quota and how it is counted, the default retention, and whether a mirror writes the bucket, but not from where. */
 export function shownRules(settings: BucketSettings): Partial<BucketSettings> {
-  const { strict, quotaBytes, quotaCountsDeleted, objectLock, copyOf, keep, versioned } = settings;
-  const counting =
-    ownKeepMs(keep) === undefined
-      ? { quotaCountsDeleted, versioned: versioned.slice(0, 1).map(({ fromMs }) => ({ fromMs })) }
-      : { quotaCountsDeleted: true, versioned: [{ fromMs: 0 }] };
+  const { strict, quotaBytes, objectLock, copyOf, keep, versioned } = settings;
+  const counted = ownKeepMs(keep) === undefined ? versioned.slice(0, 1).map(({ fromMs }) => ({ fromMs })) : [{ fromMs: 0 }];
   return {
     strict,
-    ...(quotaBytes !== undefined && { quotaBytes, ...counting }),
+    ...(quotaBytes !== undefined && { quotaBytes, versioned: counted }),
     ...(objectLock?.mode !== undefined && { objectLock }),
     ...(copyOf !== undefined && { copyOf: "hidden" }),
   };

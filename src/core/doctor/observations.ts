@@ -166,15 +166,6 @@ export interface Observations {
   readonly unboundRules?: readonly { readonly what: string; readonly fix: string }[] | undefined;
   /** The buckets with old data, largest first (buckets/large-trash.ts). Undefined if they were not checked. */
   readonly bucketTrash?: readonly BucketTrash[] | undefined;
-  /** Quotas that miss stored versions (buckets/partial-quotas.ts). Undefined: they were not checked. */
-  readonly partialQuotas?:
-    | readonly {
-        readonly bucket: string;
-        readonly quotaBytes: number;
-        readonly usedBytes: number;
-        readonly uncountedBytes: number;
-      }[]
-    | undefined;
   /** Buckets from MinIO in which ACLs can publish data (buckets/minio-acls.ts). Undefined: they were not checked. */
   readonly movedWithAcls?: readonly { readonly bucket: string; readonly usesPublicAcls: boolean }[] | undefined;
   /** The buckets whose left-out objects have not all been fetched. */
@@ -183,8 +174,6 @@ export interface Observations {
   readonly usersProblem?: "unadopted" | "corrupt" | undefined;
   /** About how much automatic purging could free, in all copies. Undefined: it was not checked. */
   readonly purgeableBytes?: number | undefined;
-  /** The webhooks of MinIO's variables still get the records of an earlier release. */
-  readonly inheritsWebhookFormat?: boolean | undefined;
   /** The notifications that webhooks refuse. Undefined: unknown. */
   readonly refusals?: readonly WebhookRefusals[] | undefined;
   readonly webhookDelays?: readonly WebhookDelay[] | undefined;

@@ -21,13 +21,6 @@ export function webhookFindings({ refusals = [] }: Observations): readonly Docto
   });
 }
 
-export function webhookFormatFindings({ inheritsWebhookFormat }: Observations): readonly DoctorFinding[] {
-  if (!inheritsWebhookFormat) return [];
-  const what = "the webhooks of MINIO_NOTIFY_WEBHOOK_* get Amazon's records, as in qdfs 0.4.0, and not MinIO's";
-  const advice = "Restart each server once with `--webhook-format minio` to switch, or with `--webhook-format aws` to keep them";
-  return [finding("webhook-format", "note", `${what}. ${advice}`)];
-}
-
 /** A restart of a web server or of a gateway delays notifications for less than this. */
 const OVERDUE_MS = 3_600_000;
 

@@ -3,7 +3,6 @@
 import { QdfsError } from "../../core/base/errors.ts";
 import { DAY_MS, parseDuration, parseSize } from "../../core/base/units.ts";
 import { aclsInForce, type BucketSettings } from "../../core/bucket-settings/settings.ts";
-import { withQuota } from "./bucket-sizes.ts";
 import type { Buckets } from "./buckets.ts";
 import { withIgnoredAcls } from "./minio-acls.ts";
 import { statusOf } from "./versions.ts";
@@ -90,7 +89,7 @@ export async function applyOptions(buckets: Buckets, name: string, options: Buck
   if (publicRead !== undefined) await buckets.setPublicRead(name, publicRead, by);
   if (publicRead && options.isExclusive) await buckets.change(name, () => ({ publicGrants: undefined }), by);
   if (ignoresAcls !== undefined) await buckets.changeEverywhere(name, (own) => withIgnoredAcls(own, ignoresAcls), by);
-  if (quotaBytes !== undefined) await buckets.change(name, () => withQuota(quotaBytes ?? undefined), by);
+  if (quotaBytes !== undefined) await buckets.change(name, () => ({ quotaBytes: quotaBytes ?? undefined }), by);
   if (isStrict !== undefined) await buckets.changeEverywhere(name, () => ({ strict: isStrict || undefined }), by);
   if (dropsSlashes !== undefined)
     await buckets.changeEverywhere(name, () => ({ dropsLeadingSlashes: dropsSlashes || undefined }), by);

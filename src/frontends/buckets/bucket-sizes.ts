@@ -12,24 +12,13 @@ const BUCKETS_MAX = 10_000;
 /** How long a write waits for the size of its bucket. */
 export const SIZE_TIMEOUT_MS = 1_000;
 
-export type QuotaSettings = Pick<BucketSettings, "versioned" | "keep" | "quotaBytes" | "quotaCountsDeleted">;
-
-/** The change of settings that sets or removes a quota. */
-export function withQuota(quotaBytes: number | undefined): Partial<BucketSettings> {
-  return { quotaBytes, quotaCountsDeleted: quotaBytes === undefined ? undefined : true };
-}
-
-/** Whether an older release has set the quota, so that it leaves out the versions behind delete markers. */
-export function hasPartialQuota({ versioned, keep, quotaBytes, quotaCountsDeleted }: QuotaSettings): boolean {
-  return versioned.length > 0 && quotaBytes !== undefined && !quotaCountsDeleted && ownKeepMs(keep) === undefined;
-}
+export type QuotaSettings = Pick<BucketSettings, "versioned" | "keep">;
 
 /** What counts against a quota: the bytes of the objects, and those of their versions if the bucket keeps them. */
 export async function countedBytes(client: Client, bucket: string, settings: QuotaSettings): Promise<number> {
   const path = `/${bucket}`;
   const periods = ownKeepMs(settings.keep) === undefined ? settings.versioned : [{ fromMs: 0 }];
   if (periods.length === 0) return (await client.usage(path, { forQuota: true })).sizeBytes;
-  if (hasPartialQuota(settings)) return (await client.usage(path, { forQuota: true })).storedBytes / client.map.policy.n;
   const { currentBytes, noncurrentBytes } = await versionedUsage(client, path, periods, true);
   return currentBytes + noncurrentBytes;
 }
@@ -58,7 +47,7 @@ export class BucketSizes {
   /** Returns `countedBytes`. If no SuperNode answers in time, it returns the last count, or undefined if there is none. */
   async of(bucket: string, settings: QuotaSettings = { versioned: [] }): Promise<number | undefined> {
     // A change of the rules takes effect at once.
-    const key = `${bucket}/${settings.versioned.length}/${hasPartialQuota(settings)}/${ownKeepMs(settings.keep)}`;
+    const key = `${bucket}/${settings.versioned.length}/${ownKeepMs(settings.keep)}`;
     const counts = this.#counts.get(key) ?? {};
     this.#counts.set(key, counts);
     counts.next ??= Promise.allSettled([counts.running]).then(async () => {

@@ -45,7 +45,6 @@ const SETTINGS = {
   keep: { label: "the retention of a mirror (--keep)", ...NOT_COPIED, saved: true, declared: true },
   pausedNotifications: { label: "notifications", ...NOT_COPIED, saved: true, declared: true },
   createdAtMs: { ...BOOKKEEPING, saved: true },
-  hasDeny: { ...BOOKKEEPING, saved: true },
   hasImportedIds: { ...BOOKKEEPING, saved: true },
   hasMinioAcls: { ...BOOKKEEPING, saved: true },
   isPublicByMinioVariable: { ...BOOKKEEPING, saved: false },
@@ -53,7 +52,6 @@ const SETTINGS = {
   deletingSinceMs: { ...BOOKKEEPING, saved: false },
   fetchedAtMs: { ...BOOKKEEPING, saved: false },
   leftOut: { ...BOOKKEEPING, saved: false },
-  quotaCountsDeleted: { ...BOOKKEEPING, saved: true },
 } as const satisfies Record<keyof BucketSettings, Traits>;
 
 type Table = typeof SETTINGS;

@@ -32,7 +32,7 @@ export interface SplitUsage {
   readonly sizes: SizesByKind;
 }
 
-/** The SuperNode's row "trash" has all tombstones, because earlier gateways compute quotas from it. This takes the moves out. */
+/** The SuperNode's row "trash" has all tombstones. This takes the moves out. */
 export async function usageOf(client: Client, path: Path): Promise<SplitUsage> {
   const whole = await client.usage(path, { reclaimable: true });
   const { n } = client.map.policy;
@@ -58,19 +58,14 @@ export async function usageOf(client: Client, path: Path): Promise<SplitUsage> {
 export interface VersionedUsage {
   readonly currentBytes: number;
   readonly noncurrentBytes: number;
-  /** The part of the noncurrent versions that lies behind delete markers. */
-  readonly behindMarkersBytes: number;
 }
 
-/**
- * Counts the versions of a directory in a bucket that had versioning in these periods, as a quota does. An older SuperNode cannot
- * tell what was deleted before the first period, so that counts until it leaves the trash.
- */
+/** Counts the versions of a directory in a bucket that had versioning in these periods, as a quota does. */
 export async function versionedUsage(client: Client, path: Path, [first]: Periods, forQuota?: boolean): Promise<VersionedUsage> {
   const reply = await client.usage(path, { reclaimable: true, versionedSinceMs: first && Math.ceil(first.fromMs), forQuota });
   const behindMarkersBytes = first ? bytesOf(client, reply, "trash") - (reply.earlierTrashBytes ?? 0) : 0;
   const noncurrentBytes = bytesOf(client, reply, "old-versions") + behindMarkersBytes;
-  return { currentBytes: reply.sizeBytes, noncurrentBytes, behindMarkersBytes };
+  return { currentBytes: reply.sizeBytes, noncurrentBytes };
 }
 
 /** The bytes of a directory that are not current, and lie in buckets with `--keep` whose settings the client can read. */

@@ -1,15 +1,12 @@
 /** Current data, old versions and the trash, and which of them a quota counts. */
 import { expect, test } from "bun:test";
-import { quotaFindings } from "../../../src/core/doctor/quotas.ts";
-import { applyOptions, parseOptions } from "../../../src/frontends/buckets/bucket-options.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { ObjectWrite, WRITE_RULES } from "../../../src/frontends/buckets/object-writes.ts";
-import { partialQuotas } from "../../../src/frontends/buckets/partial-quotas.ts";
 import { usageOf } from "../../../src/frontends/buckets/usage.ts";
 import { Stage } from "../mount/mounted.ts";
 
 test(
-  "versions behind delete markers are in the trash, and a stored quota counts them once it is set again",
+  "versions behind delete markers are in the trash, and a quota counts them",
   new Stage().scene(async ({ client, cluster: { runtime }, root, wait }) => {
     const [buckets, name] = [new Buckets(client, runtime), root.slice(1)];
     const put = (path: string, sizeBytes: number) => client.put(path, Buffer.alloc(sizeBytes));
@@ -20,7 +17,6 @@ test(
     await buckets.setVersioning(name, true, "");
     await buckets.change(name, () => ({ quotaBytes: 30 }), "");
     for (const sizeBytes of [4, 8]) await put(`${root}/replaced`, sizeBytes);
-    expect(await partialQuotas(client, runtime)).toEqual([]);
     await putAndRemove(`${root}/in/marked`, 16);
 
     const sizesOf = async (path: string) => (await usageOf(client, path)).sizes;
@@ -28,12 +24,7 @@ test(
     expect(await sizesOf(root)).toEqual({ currentBytes: 8, oldVersionBytes: 4, trashBytes: 18, movedBytes: 0 });
     expect(await sizesOf(`${root}/in`)).toEqual({ currentBytes: 0, oldVersionBytes: 0, trashBytes: 16, movedBytes: 0 });
 
-    expect(await buckets.usedBytes(name)).toBe(12);
-    expect(quotaFindings({ partialQuotas: await partialQuotas(client, runtime) })).toMatchObject([
-      { severity: "note", fix: [expect.stringContaining(`qdfs bucket set ${name} --quota 30 `)] },
-    ]);
-    await applyOptions(buckets, name, parseOptions({ quota: "30" }), "");
-    expect([await buckets.usedBytes(name), await partialQuotas(client, runtime)]).toEqual([28, []]);
+    expect(await buckets.usedBytes(name)).toBe(28);
     const write = await ObjectWrite.begin({ client, buckets }, WRITE_RULES.s3, `/${name}/new`);
     await write.requireRoom(2);
     expect(await write.requireRoom(3).catch(({ code }) => code)).toBe("QuotaExceeded");

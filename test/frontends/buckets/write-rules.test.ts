@@ -4,7 +4,6 @@ import { createHash } from "node:crypto";
 import { LOCK } from "../../../src/core/cluster/retention/locks.ts";
 import { bucketNameFindings } from "../../../src/core/doctor/bucket-names.ts";
 import { checkBucketRename } from "../../../src/frontends/buckets/bucket-rename.ts";
-import { withQuota } from "../../../src/frontends/buckets/bucket-sizes.ts";
 import { invalidBuckets } from "../../../src/frontends/buckets/invalid-buckets.ts";
 import { ObjectWrite, WRITE_RULES } from "../../../src/frontends/buckets/object-writes.ts";
 import { etagOf } from "../../../src/frontends/s3-protocol/attributes.ts";
@@ -28,7 +27,7 @@ beforeAll(async () => {
   const { buckets, s3 } = served;
   await Promise.all([
     buckets.create("plain", ""),
-    buckets.create("small", "", false, withQuota(CONTENT.length - 1)),
+    buckets.create("small", "", false, { quotaBytes: CONTENT.length - 1 }),
     buckets.create("copy", "", false, { copyOf: "http://source.invalid/copy" }),
     buckets.create("locked", "", true, { objectLock: { mode: "GOVERNANCE", days: 1 } }),
     buckets.makeDirectory("My Photos"),

@@ -1,5 +1,4 @@
 import { expect, spyOn, test } from "bun:test";
-import { withQuota } from "../../../src/frontends/buckets/bucket-sizes.ts";
 import { BucketMetrics } from "../../../src/frontends/s3/bucket-metrics.ts";
 import { openSite } from "./mirror/site.ts";
 import { ServedS3 } from "./served.ts";
@@ -28,7 +27,7 @@ test("MinIO's URLs have the usage of buckets under MinIO's names, and need the t
 test("the number of buckets is bounded, and those with a quota come first", async () => {
   const { client, runtime, buckets, until } = await openSite();
   for (const name of ['a"a', "bbb", "ccc"]) await until(client.put(`/${name}/file`, Buffer.from("123")));
-  await until(buckets.change("ccc", () => withQuota(10), "test"));
+  await until(buckets.change("ccc", () => ({ quotaBytes: 10 }), "test"));
   const text = await until(new BucketMetrics(client, runtime, 2).text());
   expect(text.match(/^qdfs.*/gm).sort()).toEqual([
     'qdfs_bucket_objects{bucket="a\\"a"} 1',

@@ -16,7 +16,6 @@ import { keepsRecentVersions } from "../../buckets/large-files.ts";
 import { trashOfBuckets } from "../../buckets/large-trash.ts";
 import { allLeftovers } from "../../buckets/leftovers.ts";
 import { movedWithAcls } from "../../buckets/minio-acls.ts";
-import { partialQuotas } from "../../buckets/partial-quotas.ts";
 import { bucketsWithPausedRules } from "../../buckets/paused-rules.ts";
 import { provisionProblems } from "../../buckets/provision-record.ts";
 import { publicAcls } from "../../buckets/public-acls.ts";
@@ -29,7 +28,6 @@ import { publicWrites } from "../../iam/reach/public.ts";
 import { storedPolicyWarnings } from "../../iam/stored-policy-warnings.ts";
 import { usersProblem } from "../../iam/users/account.ts";
 import { webhookDelays } from "../../s3/webhooks/delays.ts";
-import { inheritsWebhookFormat } from "../../s3/webhooks/formats.ts";
 import { webhookRefusals } from "../../s3/webhooks/refusals.ts";
 
 /** Undefined during an outage, when listing the buckets would only wait for a timeout. */
@@ -68,7 +66,6 @@ export async function examineSettings(
       buckets &&
       observations.files?.large?.filter(({ path }) => keepsRecentVersions(byName.get(bucketOf(path) ?? ""), client.timeMs())),
     bucketTrash: await trashOfBuckets(client, runtime, lister),
-    partialQuotas: await partialQuotas(client, runtime, lister),
     policyWarnings: await storedPolicyWarnings(client, runtime, readPolicies),
     withPausedRules: await bucketsWithPausedRules(client, runtime, lister),
     unfinishedRestores: await unfinishedRestores(client),
@@ -76,7 +73,6 @@ export async function examineSettings(
     unboundRules: buckets?.flatMap(unboundRulesOf),
     movedWithAcls: await movedWithAcls(client, runtime, lister),
     usersProblem: await usersProblem(client, runtime),
-    inheritsWebhookFormat: await inheritsWebhookFormat(client),
     provisionProblems: await provisionProblems(client),
     webhookDelays: await webhookDelays(client, lister),
     refusals: await webhookRefusals(client, runtime, lister),

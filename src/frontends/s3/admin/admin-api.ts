@@ -6,7 +6,6 @@
 import { signingTimeMs } from "../../../core/cluster/time/running-time.ts";
 import { userAuthor } from "../../../core/cluster/user-authors.ts";
 import type { Runtime } from "../../../core/ports.ts";
-import { withQuota } from "../../buckets/bucket-sizes.ts";
 import type { Callers } from "../../iam/callers.ts";
 import type { Arrival, CallerContext } from "../../iam/condition-values.ts";
 import { isManager, mayManageOwnServiceAccounts } from "../../iam/managing.ts";
@@ -191,7 +190,7 @@ export class AdminApi implements AdminEndpoint {
       cluster,
       setQuota: async (bucket, quotaBytes) => {
         if (record !== undefined) record.value = `quota=${quotaBytes ?? "off"}`;
-        await cluster().buckets.change(bucket, () => withQuota(quotaBytes), by);
+        await cluster().buckets.change(bucket, () => ({ quotaBytes }), by);
         owners.forgetSettings();
         await siblings?.tell({ kind: "settings" });
       },

@@ -1,13 +1,11 @@
 /**
  * Chooses the format of each webhook's records. A `--webhook` gets Amazon's. The webhooks of MinIO's variables get MinIO's,
- * unless they were already served in Amazon's format, as release 0.4.0 did. The cluster stores that choice.
+ * unless the cluster has stored another choice.
  */
 
 import * as v from "valibot";
 import type { Client } from "../../../client/client.ts";
-import { ignoreFailure } from "../../../core/base/errors.ts";
 import { WEBHOOK_FORMAT } from "../../../core/base/register-name.ts";
-import { LEASE_RENEW_MS } from "../../buckets/lease.ts";
 import { json, StoredValue } from "../../buckets/stored-value.ts";
 import { awsRecordOf } from "./aws-record.ts";
 import { readLease } from "./lease.ts";
@@ -15,8 +13,7 @@ import { minioRecordOf } from "./minio-record.ts";
 import type { ObjectChange } from "./notification.ts";
 import type { RecordFormat, WebhookOptions } from "./webhook.ts";
 
-/** `isInherited`: the format is that of an earlier release, and no operator has chosen one. */
-const Choice = v.looseObject({ format: v.picklist(["minio", "aws"]), isInherited: v.boolean() });
+const Choice = v.looseObject({ format: v.picklist(["minio", "aws"]) });
 type Choice = v.InferOutput<typeof Choice>;
 
 interface Regions {
@@ -36,7 +33,7 @@ export class WebhookFormats {
     this.#regions = regions;
   }
 
-  /** This must succeed before the webhook's lease is taken, because a lease without a choice stands for an earlier release. */
+  /** This must succeed before the webhook's lease is taken, because a lease without a choice stands for Amazon's format. */
   async formatOf(webhook: string): Promise<RecordFormat> {
     if (!this.#ofMinio.some(({ name }) => name === webhook)) return "aws";
     this.#chosen ??= this.#choose().catch((error: unknown) => {
@@ -59,20 +56,13 @@ export class WebhookFormats {
   async #choose(): Promise<RecordFormat> {
     const asked = this.#ofMinio[0]?.format ?? "stored";
     const { format } = await choiceRegister(this.#client).update(async (stored): Promise<Choice> => {
-      if (asked !== "stored")
-        return stored?.format === asked && !stored.isInherited ? stored : { ...stored, format: asked, isInherited: false };
+      if (asked !== "stored") return stored?.format === asked ? stored : { ...stored, format: asked };
       if (stored !== undefined) return stored;
       const leases = await Promise.all(this.#ofMinio.map(({ name }) => readLease(this.#client, name)));
-      const isInherited = leases.some((lease) => lease !== undefined);
-      return { format: isInherited ? "aws" : "minio", isInherited };
+      return { format: leases.some((lease) => lease !== undefined) ? "aws" : "minio" };
     });
     return format;
   }
-}
-
-/** Returns undefined if nothing is stored, or the caller cannot read it. */
-export async function inheritsWebhookFormat(client: Client): Promise<boolean | undefined> {
-  return (await choiceRegister(client).read(LEASE_RENEW_MS).catch(ignoreFailure))?.value.isInherited;
 }
 
 /** Returns undefined if no server has had a webhook from MinIO's variables. */

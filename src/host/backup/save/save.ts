@@ -19,7 +19,7 @@ import { withNotes } from "../format/notes.ts";
 import { DAMAGED, GENERATIONS, type Generation, LISTS, numberOf, PACKS, type Problem, padded } from "../format/records.ts";
 import { recordAdoption, requireRestoresFinished } from "../restore/take-over.ts";
 import { readStoreSettings } from "../settings/read-settings.ts";
-import { formatSavedSettings, type SavedSettings } from "../settings/saved-settings.ts";
+import type { SavedSettings } from "../settings/saved-settings.ts";
 import { EarlierLines, interruptedLists } from "./earlier-lines.ts";
 import { isExcluded, readIncludedBytes } from "./exclusions.ts";
 import { type ExpiryResult, expire } from "./expire.ts";
@@ -159,7 +159,7 @@ async function writeUntilSettled(options: Run, number: number, previous: Generat
     const inexact = await describeInexact(client, runtime, snapshot);
     const generation = {
       ...written.generation,
-      settings: withNotes(formatSavedSettings(settings), { inexact, excluded: [...options.policy.excluded] }),
+      settings: withNotes(settings, { inexact, excluded: [...options.policy.excluded] }),
     };
     return { ...written, generation, addedBytes };
   }

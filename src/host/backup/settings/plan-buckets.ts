@@ -210,7 +210,6 @@ function privateBucket(name: string, origins: readonly SavedBucket[], placement:
     objectLock: all.some((one) => one.objectLock) ? {} : undefined,
     encryption: all.find((one) => one.encryption)?.encryption,
     dropsLeadingSlashes: origins.length === 1 && placement.to === `/${name}/` ? all[0]?.dropsLeadingSlashes : undefined,
-    hasDeny: Statement.length > 0 || undefined,
   });
   if (Statement.length === 0) return { name, settings };
   const text = JSON.stringify({ Version: "2012-10-17", Statement });

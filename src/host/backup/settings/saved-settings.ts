@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import * as v from "valibot";
 import { QdfsError } from "../../../core/base/errors.ts";
-import { type BucketSettings, decodeSettings } from "../../../core/bucket-settings/settings.ts";
+import { type BucketSettings, decodeSettings, RETIRED_SETTINGS } from "../../../core/bucket-settings/settings.ts";
 import { isKnownSetting } from "../../../frontends/buckets/setting-traits.ts";
 
 // The objects are strict, because an unknown field could be a restriction from a newer release.
@@ -40,7 +40,7 @@ const Settings = v.strictObject({
   /** The keys with which the servers were started. Their secrets are not saved. */
   rootKeys: v.array(v.strictObject(KeyName)),
   keys: v.array(Key),
-  /** The JSON of `qdfs user export`. Earlier releases ignore its `providers`, `revocations`, `removed` and `provisioned`. */
+  /** The JSON of `qdfs user export`, with further fields such as `providers`, `revocations`, `removed` and `provisioned`. */
   users: v.unknown(),
   buckets: v.array(Bucket),
 });
@@ -52,33 +52,20 @@ export type SavedSettings = v.InferOutput<typeof Settings>;
 
 const WithBlocks = v.object({ blocksCustomerKeys: v.array(v.string()) });
 
-/**
- * The settings as a generation stores them. Releases up to 0.9.0 would restore nothing if a bucket had `blocksCustomerKeys`. They
- * refuse every client's key anyway, so the names of such buckets go into `users`, where those releases ignore them.
- */
-export function formatSavedSettings(saved: SavedSettings): SavedSettings {
-  const blocksCustomerKeys = saved.buckets.filter(({ settings }) => settings.blocksCustomerKeys).map(({ name }) => name);
-  if (blocksCustomerKeys.length === 0) return saved;
-  const buckets = saved.buckets.map(({ settings: { blocksCustomerKeys: _, ...settings }, ...bucket }) => ({
-    ...bucket,
-    settings,
-  }));
-  return { ...saved, buckets, users: Object.assign({}, saved.users, { blocksCustomerKeys }) };
-}
-
-function withBlocks(saved: SavedSettings): SavedSettings {
-  if (!v.is(WithBlocks, saved.users)) return saved;
-  const names = new Set(saved.users.blocksCustomerKeys);
-  const buckets = saved.buckets.map((bucket) =>
-    names.has(bucket.name) ? { ...bucket, settings: { ...bucket.settings, blocksCustomerKeys: true } } : bucket,
-  );
+/** Old generations have retired settings, and list the buckets with `blocksCustomerKeys` in `users`. */
+function inCurrentForm(saved: SavedSettings): SavedSettings {
+  const blocking = new Set(v.is(WithBlocks, saved.users) ? saved.users.blocksCustomerKeys : []);
+  const buckets = saved.buckets.map((bucket) => {
+    const settings = Object.fromEntries(Object.entries(bucket.settings).filter(([name]) => !RETIRED_SETTINGS.includes(name)));
+    return { ...bucket, settings: blocking.has(bucket.name) ? { ...settings, blocksCustomerKeys: true } : settings };
+  });
   return { ...saved, buckets };
 }
 
 /** @throws QdfsError WRONG_STATE */
 export function parseSavedSettings(json: unknown): SavedSettings {
   const result = v.safeParse(Settings, json, { abortEarly: true });
-  if (result.success) return withBlocks(result.output);
+  if (result.success) return inCurrentForm(result.output);
   throw notUnderstood(`the field ${JSON.stringify(v.getDotPath(result.issues[0]) ?? "settings")}`);
 }
 

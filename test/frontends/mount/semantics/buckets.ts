@@ -5,7 +5,6 @@ import { policyName } from "../../../../src/core/base/register-name.ts";
 import { DAY_MS } from "../../../../src/core/base/units.ts";
 import { LOCK } from "../../../../src/core/cluster/retention/locks.ts";
 import { SETTINGS_KNOWN_MS } from "../../../../src/core/limits.ts";
-import { withQuota } from "../../../../src/frontends/buckets/bucket-sizes.ts";
 import { Buckets } from "../../../../src/frontends/buckets/buckets.ts";
 import { TEMPORARY_MS } from "../../../../src/frontends/mount/temporary-names.ts";
 import { before, errnoOf, it, textOf } from "../mounted.ts";
@@ -59,7 +58,7 @@ describe("the quota of a bucket", () => {
   });
 
   it("counts the versions of removed files in a bucket with versioning", async (scene) => {
-    await set(scene, { ...VERSIONED, ...withQuota(1000) });
+    await set(scene, { ...VERSIONED, quotaBytes: 1000 });
     await scene.a.writeFile("f", textOf(600));
     await scene.a.unlink("f");
     expect(await errnoOf(scene.a.writeFile("g", textOf(600)))).toBe("EDQUOT");

@@ -176,28 +176,24 @@ test.if(LONG)("mc mirror --watch --remove copies odd names, and deletes the righ
   expect(missing()).toEqual(["a b"]);
 });
 
-test.if(LONG)("the format of 0.4.0 stays until it is switched, and the choice outlasts a rollback", async () => {
+test.if(LONG)("the format of 0.4.0 stays until it is switched, and the store remembers the choice", async () => {
   await using hook = receiver();
   const [root, old] = [newDir(), releaseOf(RELEASE_0_4_0.commit)];
   const run = async (binary: string, ...flags: string[]) => {
     await using server = await launch(root, flags, binary, hook.variables);
-    const { supernode } = await server.ready;
+    await server.ready;
     await notifyingBucket(server, "data");
     const name = `data/${crypto.randomUUID()}`;
     await send(server, "PUT", name, { body: "1" });
     const body = () => hook.bodies.find(({ Key }) => Key === name);
     await until(() => body() !== undefined, "the webhook is notified");
-    const doctor = await Bun.spawn([binary, "doctor", "--supernode", supernode, "--json"], {
-      env: { HOME: newDir() },
-    }).stdout.text();
-    return [body().Records[0].eventSource, doctor.includes("--webhook-format minio")];
+    return body().Records[0].eventSource;
   };
-  expect(await run(old)).toEqual(["aws:s3", false]);
-  expect(await run(builtBinary())).toEqual(["aws:s3", true]);
-  expect(await run(builtBinary(), "--webhook-format", "minio")).toEqual(["minio:s3", false]);
-  expect(await run(old)).toEqual(["aws:s3", false]);
-  expect(await run(builtBinary())).toEqual(["minio:s3", false]);
-  expect(await run(builtBinary(), "--webhook", `APP=${hook.url}`)).toEqual(["aws:s3", false]);
+  expect(await run(old)).toBe("aws:s3");
+  expect(await run(builtBinary())).toBe("aws:s3");
+  expect(await run(builtBinary(), "--webhook-format", "minio")).toBe("minio:s3");
+  expect(await run(builtBinary())).toBe("minio:s3");
+  expect(await run(builtBinary(), "--webhook", `APP=${hook.url}`)).toBe("aws:s3");
 });
 
 test.if(LONG)("all gateways trust a webhook's certificate once it is in certs/CAs", async () => {
