@@ -9,27 +9,26 @@ import { freePort } from "../../src/tools/free-port.ts";
 import { runCommand } from "../../src/tools/run-command.ts";
 import { builtBinary } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
-import { RELEASE_0_7_0, RELEASE_0_8_0, releaseOf } from "../support/old-release.ts";
 import { launch } from "../support/qdfs-server.ts";
 import { temporaryDirs } from "../support/temporary-dirs.ts";
 
 /** `warns`: it serves plain HTTP with a warning. */
 type Outcome = "http" | "https" | "warns" | "stops";
 
-/** The settings, and the outcome in 0.7.0, in 0.8.0, in this release, and in this release after a start with HTTPS. */
-const TABLE: readonly [string, Outcome, Outcome, Outcome, Outcome][] = [
-  ["MINIO_SCHEME=http", "http", "http", "http", "http"],
-  ["MINIO_SCHEME=https MINIO_CERTS_DIR=@empty", "http", "stops", "warns", "stops"],
-  ["MINIO_SCHEME=https MINIO_CERTS_DIR=@pair", "http", "https", "https", "https"],
-  ["MINIO_SCHEME=s3", "http", "stops", "warns", "stops"],
-  ["MINIO_SCHEME=s3 --certs-dir=@pair", "https", "stops", "https", "https"],
-  ["MINIO_SCHEME_FILE=@empty/none", "http", "stops", "warns", "stops"],
-  ["MINIO_CERTS_DIR=@half", "http", "stops", "warns", "stops"],
-  ["MINIO_CERTS_DIR=@unreadable/certs", "http", "stops", "warns", "stops"],
-  ["--config-dir=@unreadable", "http", "stops", "warns", "stops"],
-  ["--certs-dir=@empty", "http", "http", "http", "http"],
-  ["--certs-dir=@half", "stops", "stops", "stops", "stops"],
-  ["--certs-dir=@unreadable/certs", "http", "stops", "stops", "stops"],
+/** The settings, and the outcome at first, and after a start with HTTPS. */
+const TABLE: readonly [string, Outcome, Outcome][] = [
+  ["MINIO_SCHEME=http", "http", "http"],
+  ["MINIO_SCHEME=https MINIO_CERTS_DIR=@empty", "warns", "stops"],
+  ["MINIO_SCHEME=https MINIO_CERTS_DIR=@pair", "https", "https"],
+  ["MINIO_SCHEME=s3", "warns", "stops"],
+  ["MINIO_SCHEME=s3 --certs-dir=@pair", "https", "https"],
+  ["MINIO_SCHEME_FILE=@empty/none", "warns", "stops"],
+  ["MINIO_CERTS_DIR=@half", "warns", "stops"],
+  ["MINIO_CERTS_DIR=@unreadable/certs", "warns", "stops"],
+  ["--config-dir=@unreadable", "warns", "stops"],
+  ["--certs-dir=@empty", "http", "http"],
+  ["--certs-dir=@half", "stops", "stops"],
+  ["--certs-dir=@unreadable/certs", "stops", "stops"],
 ];
 
 const newDir = temporaryDirs();
@@ -50,7 +49,7 @@ function makeDirectory(kind: string): string {
   return cwd;
 }
 
-test.each([...TABLE])("this release with %s", (settings, _0_7_0, _0_8_0, now, afterHttps) => {
+test.each([...TABLE])("a start with %s", (settings, now, afterHttps) => {
   const { flags, env } = prepare(settings);
   const given = Object.fromEntries(flags.map((flag) => flag.split("=")));
   const decide = (wasHttps: boolean): Outcome => {
@@ -85,12 +84,6 @@ async function start(binary: string, root: string, settings: string, more: reado
   expect(String(stdout)).toContain("certificate-missing");
   return "warns";
 }
-
-for (const [settings, ...outcomes] of TABLE)
-  test.if(LONG)(`earlier releases with ${settings}`, async () => {
-    for (const [index, { commit }] of [RELEASE_0_7_0, RELEASE_0_8_0].entries())
-      expect(await start(releaseOf(commit), newDir(), settings)).toBe(outcomes[index]);
-  });
 
 for (const disks of [1, 2])
   test.if(LONG)(

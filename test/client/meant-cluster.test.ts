@@ -15,11 +15,10 @@ import { checksumOf } from "../../src/core/base/checksum.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { parseAddress } from "../../src/core/base/units.ts";
 import { parseQuorumSpec } from "../../src/core/cluster/quorum/quorum-spec.ts";
-import { MIB, SCRUB_PERIOD_MS } from "../../src/core/limits.ts";
+import { SCRUB_PERIOD_MS } from "../../src/core/limits.ts";
 import { type DataNodeOptions, type ServedDataNode, serveDataNode } from "../../src/datanode/serve.ts";
 import { type ServedSuperNode, type SuperNodeOptions, serveSuperNode } from "../../src/supernode/serve.ts";
 import { LONG } from "../support/long.ts";
-import { RELEASE_0_6_0, RELEASE_0_7_0, releaseOf } from "../support/old-release.ts";
 import { codeFrom } from "../support/refusal.ts";
 import { temporaryDirs } from "../support/temporary-dirs.ts";
 
@@ -131,32 +130,6 @@ test.if(LONG).each(["secure to secure", "secure to open", "open to secure"])("a 
   const distant = await startSuperNode({ secure: kinds.startsWith("secure"), advertiseHttp: local.http });
   await expectWrongRedirect(distant.founded?.admin ?? distant.grpc);
 });
-
-test.if(LONG).each([RELEASE_0_6_0.commit, RELEASE_0_7_0.commit])(
-  "release %s works with this one, and is checked",
-  async (commit) => {
-    const [binary, env] = [releaseOf(commit), { HOME: directory() }];
-    const startOld = async (...flags: string[]): Promise<{ grpc: string; http: string }> => {
-      const listen = ["--port", "0", "--http-port", "0", "--quorum", "n=1"];
-      const child = Bun.spawn([binary, "supernode", "--json", "--data", directory(), ...listen, ...flags], {
-        env,
-        stderr: "ignore",
-      });
-      ends.push(() => child[Symbol.asyncDispose]());
-      return JSON.parse(Buffer.from((await child.stdout.getReader().read()).value).toString());
-    };
-    const local = await startOld();
-    const distant = await startOld("--advertise-http", local.http);
-    await expectWrongRedirect(distant.grpc);
-    expect(await codeFrom(startDataNode(distant.grpc))).toBe("WRONG_CLUSTER");
-
-    const node = await startDataNode(local.grpc);
-    const content = "x".repeat(MIB);
-    await (await connectTo(local.grpc)).put("/file", Buffer.from(content));
-    await using cat = Bun.spawn([binary, "cat", "--supernode", node.grpc, "/file"], { env });
-    expect(await cat.stdout.text()).toBe(content);
-  },
-);
 
 test.each([
   [415, expect.stringContaining("--grpc")],

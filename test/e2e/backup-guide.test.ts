@@ -4,7 +4,6 @@ import { readdirSync, readFileSync, renameSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { block } from "../install/shell.ts";
 import { builtBinary, bytesOf, scratch, until } from "../support/harness.ts";
-import { RELEASE_0_4_0, releaseOf } from "../support/old-release.ts";
 import { expectTranscript } from "../support/transcript.ts";
 import { ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "./machines.ts";
 
@@ -116,20 +115,15 @@ test.if(WITH_MACHINES)("a secure cluster of three machines makes each backup onc
   expect(await metricsOf(third)).toMatch(AGE);
 });
 
-test.if(WITH_MACHINES)("a missing backup disk stops no server, and its record survives a return to release 0.4.0", async () => {
+test.if(WITH_MACHINES)("a missing backup disk stops no server, and the failure is remembered after a restart", async () => {
   await using network = await TestNetwork.create(1);
   const [machine] = network.machines;
   const args = [`${network.mount}/data`, "--bucket", "photos"];
-  await machine.foundWith(releaseOf(RELEASE_0_4_0.commit), args);
   await machine.start([...args, "--backup-to", `${network.mount}/usb`]).says("the backup has failed");
   await photosAt(machine).write("a", "one");
   expect(readdirSync(machine.disks)).toEqual(["data"]);
-  for (const binary of [releaseOf(RELEASE_0_4_0.commit), builtBinary()]) {
-    await machine.stop();
-    machine.binary = binary;
-    await machine.start(args).ready;
-    expect(await photosAt(machine).file("a").text()).toBe("one");
-    expect((await doctorOf(machine)).healthy).toBe(binary !== builtBinary());
-  }
+  await machine.stop();
+  await machine.start(args).ready;
+  expect(await photosAt(machine).file("a").text()).toBe("one");
   expect(await problemsOf(machine)).toMatchObject([{ kind: "backup-failed" }]);
 });

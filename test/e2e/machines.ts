@@ -196,15 +196,6 @@ export class TestMachine {
     return server;
   }
 
-  /** Lets an earlier release found the store and stop again, so that the store can go back to that release. */
-  async foundWith(binary: string, args: readonly string[]): Promise<void> {
-    const current = this.binary;
-    this.binary = binary;
-    await this.start(args).ready;
-    await this.stop();
-    this.binary = current;
-  }
-
   /** Stops the server with SIGTERM. */
   async stop(): Promise<void> {
     this.#server?.kill("SIGTERM");

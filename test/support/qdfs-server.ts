@@ -35,7 +35,7 @@ export async function launch(root: string, flags: readonly string[] = [], binary
   };
 }
 
-/** Lets an earlier release found a store. One that this version founds has a level that no earlier release supports. */
+/** Lets an earlier release found a store. */
 export async function foundWith(binary: string, root: string, flags: readonly string[] = [], variables = {}): Promise<void> {
   await using server = await launch(root, flags, binary, variables);
   await server.ready;

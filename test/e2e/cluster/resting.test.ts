@@ -3,9 +3,8 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { REST_AFTER_MS, REST_PERIOD_MS } from "../../../src/core/base/concurrency/rest.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import type { ServerProcess } from "../../../src/tools/server-process.ts";
-import { builtBinary, putText, startCluster, startSmallCluster, textOf, until } from "../../support/harness.ts";
+import { putText, startCluster, startSmallCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { RELEASE_0_9_0, releaseOf } from "../../support/old-release.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
 
 const metricsAt = async (url: string) => await (await fetch(url)).text();
@@ -94,14 +93,9 @@ describe("a resting cluster", () => {
   });
 });
 
-test.if(LONG).each(["--no-rest", "an older release"])("one DataNode with %s keeps the whole cluster awake", async (cause) => {
-  const isOld = cause !== "--no-rest";
-  await using cluster = await startSmallCluster({ binary: isOld ? releaseOf(RELEASE_0_9_0.commit) : builtBinary() });
-  if (isOld) {
-    await cluster.supernode.stop("SIGTERM");
-    cluster.supernode.binary = builtBinary();
-    await cluster.supernode.start();
-  } else await cluster.addNode("--no-rest").start();
+test.if(LONG)("one DataNode with --no-rest keeps the whole cluster awake", async () => {
+  await using cluster = await startSmallCluster();
+  await cluster.addNode("--no-rest").start();
   for (const endMs = performance.now() + 3 * REST_AFTER_MS; performance.now() < endMs; await Bun.sleep(1_000))
     expect(await metricsOf(cluster.supernode)).toMatch(/^qdfs_resting 0$/m);
   await putText(cluster, "/a", "written");

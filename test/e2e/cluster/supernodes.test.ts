@@ -16,7 +16,6 @@ import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { ServerProcess } from "../../../src/tools/server-process.ts";
 import { builtBinary, fails, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { RELEASE_0_1_0, releaseOf } from "../../support/old-release.ts";
 
 /** The SuperNodes of a cluster, and a client that watches them. */
 class Members implements AsyncDisposable {
@@ -192,39 +191,6 @@ test.if(LONG)(
     expect(await textOf(cluster, "/a", admin)).toBe("before");
   },
 );
-
-test.if(LONG).each([
-  ["an open", []],
-  ["a secure", ["--secure"]],
-])("%s cluster of the release before grows to three SuperNodes, and its clients go on", async (_, superFlags) => {
-  const old = releaseOf(RELEASE_0_1_0.commit);
-  await using cluster = await startCluster({ binary: old, superFlags }); // the commands stay old
-  await using members = new Members(cluster);
-  const { grpc, recoveryKey } = cluster.supernode.ready;
-  const key = recoveryKey === undefined ? [] : ["--recovery-key", recoveryKey];
-  const upgrade = async (server: ServerProcess) => {
-    await server.stop("SIGTERM");
-    server.binary = builtBinary();
-    await server.start();
-    await cluster.waitFor(({ state, nodes }) => state === "ok" && nodes.every((node) => node.state === "up"));
-  };
-  await putText(cluster, "/a", "before");
-  const second = members.add("--join", grpc, ...key);
-  await expect(second.start()).rejects.toThrow("must be upgraded first");
-  await upgrade(cluster.supernode);
-  await expect(second.start()).rejects.toThrow("dn-1, dn-2 and dn-3");
-  for (const node of cluster.nodes) await upgrade(node);
-  await second.start();
-  await members.add("--join", grpc, ...key).start();
-  await members.leader(1);
-  await cluster.ok(["ls", "/"]); // its cache has the addresses now
-  await cluster.supernode.stop();
-  await putText(cluster, "/b", "after");
-  expect((await cluster.ok(["ls", "/"])).stdout.toString()).toMatch(/a\n.*b\n/s);
-  await cluster.ok(["quorum", "set", "read-optimized"]);
-  cluster.supernode.binary = old;
-  await expect(cluster.supernode.start()).rejects.toThrow("newer");
-});
 
 test.if(LONG).each([[[]], [["--secure"]]])(
   "after --restored, another SuperNode does not start, and is told to join (%j)",

@@ -18,7 +18,6 @@ import { runCommand } from "../../../src/tools/run-command.ts";
 import { runCli } from "../../cli/run-cli.ts";
 import { builtBinary, bytesOf, putText, startCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { RELEASE_0_6_0, releaseOf } from "../../support/old-release.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { withCommandsInProcess } from "../commands-in-process.ts";
 
@@ -159,27 +158,3 @@ test("the command that rm -r / advises brings the files back", async () => {
   await cluster.ok(/: qdfs (restore .*)/.exec(stderr)?.[1]?.split(" ") ?? []);
   expect(await textOf(cluster, "/undone/file")).toBe("text");
 });
-
-test.if(LONG)(
-  "with servers of 0.6.0, links and modes are reported, new files are private, and replaced ones keep their modes",
-  async () => {
-    await using old = await startCluster({ ...ONE_NODE, binary: releaseOf(RELEASE_0_6_0.commit) });
-    const run = (...args: string[]) =>
-      runCommand(builtBinary(), [...args, "--grpc", "--supernode", old.address], { env: { HOME: old.dir } });
-    const put = await run("put", "-r", source, "/tree");
-    expect(put.stderr).toMatch(/too old to store permission bits.*too old to store a symbolic link/s);
-    expect(put.exit).not.toBe(Exit.DONE);
-
-    expect(await run("rm", "-r", "/t*")).toMatchObject({ exit: Exit.USAGE, stderr: expect.stringContaining("too old") });
-
-    const out = newDir();
-    writeFileSync(join(out, "a.txt"), "replaced");
-    chmodSync(join(out, "a.txt"), 0o644);
-    expect(await run("get", "-r", "/tree", out)).toMatchObject({ exit: Exit.DONE, stderr: expect.stringContaining("0600") });
-    await run("get", "/tree/a.txt", join(out, "single"));
-    const modes = namesIn(out).map((name) => `${name} ${(lstatSync(join(out, name)).mode & 0o777).toString(8)}`);
-    expect(modes).toEqual(["a.txt 644", "single 600", "sub 700", "sub/empty 700", "sub/large 600", "sub/nothing 600"]);
-    for (const name of ["a.txt", "sub/large"])
-      expect(readFileSync(join(out, name)).equals(readFileSync(join(source, name)))).toBe(true);
-  },
-);

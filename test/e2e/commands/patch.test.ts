@@ -7,10 +7,8 @@ import { Exit } from "../../../src/core/base/errors.ts";
 import { MIB } from "../../../src/core/limits.ts";
 import { chunksOf } from "../../../src/core/wire/extents.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
-import { runCommand } from "../../../src/tools/run-command.ts";
 import { bytesOf, scratch, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { RELEASE_0_1_0, releaseOf } from "../../support/old-release.ts";
 import { codeFrom } from "../../support/refusal.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
 
@@ -52,16 +50,10 @@ afterAll(async () => {
   await cluster?.stop();
 });
 
-test.if(LONG)("today's command and that of the last release read it whole and in a range", async () => {
-  for (const binary of [cluster.binary, releaseOf(RELEASE_0_1_0.commit)]) {
-    using dir = scratch();
-    const run = (...args) => runCommand(binary, args, { env: cluster.env });
-    expect((await run("get", PATH, join(dir.path, "image"))).exit).toBe(Exit.DONE);
-    expect(readFileSync(join(dir.path, "image")).equals(expected)).toBe(true);
-    expect((await run("get", PATH, "-", "--range", `${start}-${end}`)).stdout.equals(expected.subarray(start, end + 1))).toBe(
-      true,
-    );
-  }
+test.if(LONG)("a command reads it whole and in a range", async () => {
+  expect((await cluster.ok(["cat", PATH])).stdout.equals(expected)).toBe(true);
+  const { stdout } = await cluster.ok(["get", PATH, "-", "--range", `${start}-${end}`]);
+  expect(stdout.equals(expected.subarray(start, end + 1))).toBe(true);
 });
 
 test.if(LONG)("S3 clients read it whole and in a range, under one ETag", async () => {

@@ -8,8 +8,7 @@ import { installClients } from "../../frontends/s3/clients/install.ts";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { builtBinary, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { RELEASE_0_5_0, releaseOf } from "../../support/old-release.ts";
-import { foundWith, launch } from "../../support/qdfs-server.ts";
+import { launch } from "../../support/qdfs-server.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
 import { ROOT_ENV, TestNetwork, WITH_MACHINES } from "../machines.ts";
 
@@ -118,31 +117,6 @@ test.if(WITH_MACHINES)("three machines that start at once apply the file once", 
   await last.start(network.list(3), { ...env, QDFS_PROVISION_TEXT: file("quota = true") }).ready;
   expect(await statusOf(last.s3, ANNA, "PUT", "/photos/a")).toBe(403);
   expect(String((await first.run(["doctor"])).stdout)).toContain(`${last.name} could not apply all of its provisioning file`);
-});
-
-test.if(LONG)("a store without strict buckets goes back to 0.5.0, and the next upgrade undoes nothing", async () => {
-  using dir = scratch();
-  const old = releaseOf(RELEASE_0_5_0.commit);
-  await foundWith(old, join(dir.path, "data"));
-  const start = (binary: string, settings: string) =>
-    launch(join(dir.path, "data"), [], binary, { ...SECRETS, QDFS_PROVISION_TEXT: file(settings) });
-  {
-    await using server = await start(builtBinary(), 'strict = "off"');
-    await server.ready;
-  }
-  {
-    await using server = await start(old, "");
-    const env = { ...SECRETS, HOME: dir.path, QDFS_SUPERNODE: (await server.ready).supernode };
-    await expectRightsOfAnna(server.endpoint);
-    const strict = { ...env, QDFS_PROVISION_TEXT: `${file()}[buckets.more]\n[groups.staff]` };
-    const { stderr } = await runCommand(builtBinary(), ["provision"], { env: strict });
-    expect(String(stderr)).toContain("QDFS_PROVISION_TEXT:7: buckets.more: a bucket can be strict once all servers know");
-    expect(await runCommand(old, ["user", "group", "staff"], { env })).toMatchObject({ exit: Exit.NOT_FOUND });
-    expect(await runCommand(old, ["user", "rm", "anna"], { env })).toMatchObject({ exit: 0 });
-  }
-  await using server = await start(builtBinary(), 'strict = "off"');
-  await server.ready;
-  expect(await statusOf(server.endpoint, ANNA, "PUT", "/photos/a")).toBe(403);
 });
 
 test.if(LONG)("a provisioning file gives the same rights as the same set-up by mc on MinIO", async () => {

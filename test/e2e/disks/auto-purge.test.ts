@@ -8,29 +8,26 @@ import { FREE_BYTES_MIN, MIB } from "../../../src/core/limits.ts";
 import { scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_3_0, releaseOf } from "../../support/old-release.ts";
+import { foundWith } from "../../support/qdfs-server.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
 import { BUCKET as Bucket, startServer } from "../s3-server.ts";
 
 const OFF = "--auto-purge off";
 
-test.if(LONG)("a new server stores the setting, which raises no store level, and a rollback turns it off", async () => {
+test.if(LONG)("a new server stores the setting, and an upgrade does not turn it on", async () => {
   using directory = scratch();
   let store = "new";
-  const started = async (flags: string[] = [], binary?: string) => {
-    await using server = await startServer(join(directory.path, store), flags, binary);
+  const started = async (flags: string[] = []) => {
+    await using server = await startServer(join(directory.path, store), flags);
     await server.s3.putObject({ Bucket, Key: "key", Body: "text" });
-    const { autoPurge, storeLevel } = await server.json("status");
-    if (store === "older") expect(storeLevel).toBeLessThanOrEqual(2);
+    const { autoPurge } = await server.json("status");
     return { autoPurge, saysSo: server.log().includes(OFF) };
   };
   const [on, off] = [true, false].map((autoPurge) => ({ autoPurge, saysSo: false }));
   expect(await started()).toEqual({ autoPurge: true, saysSo: true });
   expect(await started()).toEqual(on);
-  // Only a store that an older release has founded can go back to it.
   store = "older";
-  expect(await started([], releaseOf(RELEASE_0_3_0.commit))).toEqual(off);
-  expect(await started(["--auto-purge", "on"])).toEqual(on);
-  expect(await started([], releaseOf(RELEASE_0_3_0.commit))).toEqual(off);
+  await foundWith(releaseOf(RELEASE_0_3_0.commit), join(directory.path, store));
   expect(await started()).toEqual(off);
   expect(await started(["--auto-purge", "on"])).toEqual(on);
   expect(await started(OFF.split(" "))).toEqual(off);
@@ -49,7 +46,7 @@ test.if(LONG)("an older cluster fills up as before, and the flag that the doctor
         await Bun.sleep(100);
       }
     };
-    await (await startServer(directory, [], releaseOf(RELEASE_0_3_0.commit)))[Symbol.asyncDispose]();
+    await foundWith(releaseOf(RELEASE_0_3_0.commit), directory);
     {
       await using server = await startServer(directory);
       expect(await findingOf(server, "auto-purge-off")).toBeUndefined();
@@ -61,14 +58,9 @@ test.if(LONG)("an older cluster fills up as before, and the flag that the doctor
       await rotate(server, "after");
       expect(await findingOf(server, "auto-purge-off")).toBeUndefined();
       expect(await findingOf(server, "trash-shortened")).toMatchObject({ severity: "note" });
-      await server.s3.putObject({ Bucket, Key: "kept", Body: "text" });
     }
-    {
-      await using server = await startServer(directory);
-      expect(await server.text("status")).toMatch(/reach back only .* instead of 7 d/);
-    }
-    await using old = await startServer(directory, [], releaseOf(RELEASE_0_3_0.commit));
-    expect(await (await old.s3.getObject({ Bucket, Key: "kept" })).Body.transformToString()).toBe("text");
+    await using server = await startServer(directory);
+    expect(await server.text("status")).toMatch(/reach back only .* instead of 7 d/);
   }),
 );
 

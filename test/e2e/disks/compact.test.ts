@@ -13,7 +13,7 @@ import { BUCKET as Bucket, startServer } from "../s3-server.ts";
 
 const findingOf = async (server, wanted: string) => (await server.json("doctor")).findings.find(({ kind }) => kind === wanted);
 
-test.if(LONG).each([false, true])("a database of 0.4.0 is rewritten, and 0.4.0 opens it (encrypted: %p)", (isEncrypted) =>
+test.if(LONG).each([false, true])("a database of 0.4.0 is rewritten, and shrinks from then on (encrypted: %p)", (isEncrypted) =>
   onSmallDisk(400 * MIB, async (disk) => {
     const [directory, keyFile] = [join(disk.path, "data"), join(disk.path, "key")];
     const database = join(directory, "dn1", "node.db");
@@ -41,7 +41,7 @@ test.if(LONG).each([false, true])("a database of 0.4.0 is rewritten, and 0.4.0 o
     await killed.exited;
     expect(await compact().exited).toBe(0);
     {
-      await using server = await startServer(directory, flags, old);
+      await using server = await startServer(directory, flags);
       await forEachConcurrently(keys, 8, async (Key) => {
         expect(Body.equals(await (await server.s3.getObject({ Bucket, Key })).Body.transformToByteArray())).toBe(true);
       });

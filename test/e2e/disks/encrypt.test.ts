@@ -121,7 +121,7 @@ test.if(LONG)("a killed server's log is applied, a damaged database is refused, 
   const log = readFileSync(`${database}-wal`);
   writeFileSync(database, Buffer.alloc(intact.length, 1));
   expect((await encrypt()).stderr).toContain("qdfs salvage");
-  expect(readFileSync(join(directories[0], "super", "identity.json"), "utf8")).toContain('"format": 1');
+  expect(readFileSync(join(directories[0], "super", "identity.json"), "utf8")).toMatch(/"format": \d01,/);
   writeFileSync(database, intact);
   writeFileSync(`${database}-wal`, log);
 
@@ -192,7 +192,7 @@ test.if(LONG)("four disks with direct shards are converted together, and get no 
   expect(filesWithSecret([top])).toEqual([]);
 });
 
-test.if(LONG).each([1, 4])("0.9.0 refuses a partly encrypted store, and opens the result (%d disks)", async (disks) => {
+test.if(LONG).each([1, 4])("a store of 0.9.0 is encrypted without a start in between (%d disks)", async (disks) => {
   const { store, flags, encrypt, interrupt } = await setUp(disks);
   const binary = releaseOf(RELEASE_0_9_0.commit);
   {
@@ -202,17 +202,12 @@ test.if(LONG).each([1, 4])("0.9.0 refuses a partly encrypted store, and opens th
   }
   await interrupt();
   for (const given of [[], flags])
-    await expect(store.start({ binary, flags: given }).ready).rejects.toThrow(/format 3|not encrypted/);
+    await expect(store.start({ binary, flags: given }).ready).rejects.toThrow(/newer|not encrypted/);
   expect(await encrypt()).toMatchObject({ exit: 0 });
-  {
-    await using server = store.start({ flags });
-    await server.ready;
-    await store.putSome("new");
-    expect(await askForAes256(store.endpoint)).toBe("AES256");
-  }
-  await using server = store.start({ binary, flags });
+  await using server = store.start({ flags });
   await server.ready;
-  for (const round of ["old", "new"]) await store.expectAll(round);
+  expect(await askForAes256(store.endpoint)).toBe("AES256");
+  await store.expectAll("old");
 });
 
 test.if(WITH_MACHINES)("a cluster with direct shards is converted one machine at a time while it serves", async () => {

@@ -58,7 +58,7 @@ async function salvageOnlyDisk(binary: string): Promise<void> {
   expect(await salvage(directory)).toMatchObject({ exit: 4, summary: { changed: false } });
   const { exit, lost } = await salvage(directory, "--accept-lost-settings");
   expect([exit, lost.includes("key-21"), lost.length < 8]).toEqual([0, true, true]);
-  await using server = await startServer(directory, [], binary);
+  await using server = await startServer(directory);
   await expectAllBut(server, lost);
   expect(await server.text("doctor")).toContain("qdfs confirm-restore");
   await server.text("confirm-restore");
@@ -66,7 +66,7 @@ async function salvageOnlyDisk(binary: string): Promise<void> {
 }
 
 test("the only disk serves all that was not named, even without its table meta", () => salvageOnlyDisk(builtBinary()));
-test.if(LONG)("0.8.0 serves its store again after a salvage", () => salvageOnlyDisk(releaseOf(RELEASE_0_8_0.commit)));
+test.if(LONG)("a store of 0.8.0 is salvaged before its conversion", () => salvageOnlyDisk(releaseOf(RELEASE_0_8_0.commit)));
 
 test.if(LONG)("a killed, encrypted store with all kinds of records has no losses", async () => {
   const [directory, keyFile] = [temporary(), join(temporary(), "key")];

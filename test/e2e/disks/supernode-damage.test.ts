@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { freePort } from "../../../src/tools/free-port.ts";
 import { builtBinary, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { RELEASE_0_8_0, releaseOf } from "../../support/old-release.ts";
+import { RELEASE_0_8_0, RELEASE_0_9_0, releaseOf } from "../../support/old-release.ts";
 import { launch } from "../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 
@@ -43,8 +43,8 @@ async function storeOn(disks: number) {
       for (const listed of [await qdfs("user", "ls").text(), await qdfs("ls", "/data").text()])
         for (const user of users) expect(listed).toContain(user);
     },
-    async serveOnce(binary?: string): Promise<string> {
-      await using server = await this.start(binary);
+    async serveOnce(): Promise<string> {
+      await using server = await this.start();
       const { supernode } = await server.ready;
       if (disks === 1) env.QDFS_SUPERNODE = supernode;
       await this.use();
@@ -76,10 +76,13 @@ for (const disks of [1, 2, 3]) {
   );
 }
 
-test.if(LONG)("0.8.0 runs in between, and leaves no stale checksum or trusted copy", async () => {
+test.if(LONG)("the copy of a map does not count if 0.8.0, which does not keep it, has served since", async () => {
+  const [old, newer] = [RELEASE_0_8_0, RELEASE_0_9_0].map(({ commit }) => releaseOf(commit));
   const store = await storeOn(1);
-  const old = releaseOf(RELEASE_0_8_0.commit);
-  for (const binary of [old, undefined, old, undefined, old]) expect(await store.serveOnce(binary)).not.toContain("damaged");
+  for (const binary of [old, newer, old]) {
+    await using server = await store.start(binary);
+    await server.ready;
+  }
   store.damage("d1/super/map.db");
   await using refused = await store.start();
   await expect(refused.ready).rejects.toThrow("map.db-lost");

@@ -1,7 +1,7 @@
 /** The further SuperNodes of a single machine: how they come and go, and that stale ones never lead. */
 import { expect, test } from "bun:test";
 import { builtBinary, until } from "../../support/harness.ts";
-import { RELEASE_0_7_0, RELEASE_0_8_0, releaseOf } from "../../support/old-release.ts";
+import { RELEASE_0_7_0, releaseOf } from "../../support/old-release.ts";
 import { statusOf, untilSettled } from "../machine-objects.ts";
 import { refused, untilSuggested } from "../machine-runbooks.ts";
 import { TestNetwork, WITH_MACHINES } from "../machines.ts";
@@ -15,34 +15,6 @@ function withDisks(count: number, name: string, run: (store: SeveralDisks, netwo
     await run(await SeveralDisks.mount(network, count), network);
   });
 }
-
-withDisks(3, "voters that a recovery has removed during a rollback never lead", async (store) => {
-  const { machine } = store;
-  await machine.foundWith(releaseOf(RELEASE_0_8_0.commit), store.list);
-  await store.create();
-  const [{ token }] = await machine.rows(["token", "create", "--name", "anna", "--role", "reader"]);
-  await machine.ok(["ls", "/", "--supernode", token]);
-  machine.binary = releaseOf(RELEASE_0_7_0.commit);
-  await store.boot();
-  await store.expectReadable();
-  await machine.ok(["recover", "--only-supernodes"]);
-  await machine.ok(["token", "revoke", "anna"]);
-  await machine.crash();
-
-  machine.binary = builtBinary();
-  await store.takeAway(1);
-  const run = machine.start(store.list);
-  for (const name of USUAL.slice(1)) await run.says(`${name} ended (sn-${name.at(-1)} was removed`);
-  expect(run.log()).not.toMatch(/sn-[23] in /); // the log has their names only once they have served
-  await refused(machine, ["ls", "/", "--supernode", token]);
-
-  await store.bringBack(1);
-  await store.untilWhole(3);
-  await store.takeAway(1);
-  await store.boot();
-  await store.expectReadable();
-  expect(await machine.ok(["token", "ls"])).not.toContain("anna");
-});
 
 withDisks(2, "an existing store changes only on request, and can step back", async (store) => {
   const { machine } = store;
@@ -63,9 +35,6 @@ withDisks(2, "an existing store changes only on request, and can step back", asy
 
   await store.bringBack(1);
   await store.boot("--supernodes", "1");
-  await store.untilWhole(1);
-  machine.binary = releaseOf(RELEASE_0_7_0.commit);
-  await store.boot();
   await store.untilWhole(1);
   await store.expectReadable();
 });

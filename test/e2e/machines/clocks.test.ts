@@ -3,9 +3,8 @@ import { expect, test } from "bun:test";
 import { LOCK } from "../../../src/core/cluster/retention/locks.ts";
 import { putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { RELEASE_0_3_0, RELEASE_0_4_0, releaseOf } from "../../support/old-release.ts";
+import { RELEASE_0_4_0, releaseOf } from "../../support/old-release.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
-import { untilSettled } from "../machine-objects.ts";
 import { ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { WrongClock } from "../wrong-clock.ts";
 
@@ -82,30 +81,6 @@ async function clockFindings(machine: TestMachine): Promise<{ kind: string; what
   return findings.filter(({ kind }) => /^clock-|^cluster-time/.test(kind));
 }
 
-test.if(WITH_MACHINES && compiler !== null)(
-  "a machine with a wrong clock serves S3 by the time of two that run the last release",
-  async () => {
-    using files = scratch();
-    const clock = new WrongClock(files.path);
-    await using network = await TestNetwork.create(3);
-    const [node1, node2, node3] = network.machines;
-    for (const machine of [node1, node2]) machine.binary = releaseOf(RELEASE_0_3_0.commit);
-    Object.assign(node3.variables, clock.env);
-    await network.startAll(network.list(3));
-    await untilSettled(node3, 3);
-    await createLockedBucket(node3);
-    clock.set(YEAR_S);
-    await checkLocks(node3);
-    expect(await clockFindings(node3)).toMatchObject([{ what: expect.stringMatching(/^the clock of node3 is .* ahead/) }]);
-
-    await node3.stop();
-    clock.set(60 - Date.now() / 1_000);
-    await node3.start(network.list(3)).ready;
-    await untilSettled(node1, 3); // the gateway can be ready before its DataNode, the only one that has a cluster time
-    await checkLocks(node3);
-  },
-);
-
 async function startAlone(network: TestNetwork, clock: WrongClock): Promise<void> {
   const [machine] = network.machines;
   Object.assign(machine.variables, clock.env);
@@ -174,14 +149,13 @@ test.if(WITH_MACHINES && compiler !== null)("links and sessions follow a clock t
 });
 
 test.if(WITH_MACHINES && compiler !== null)(
-  "a server that 0.4.0 left in the past recovers by the upgrade, can go back, and ends no lock until the clock is confirmed",
+  "a server that 0.4.0 left in the past recovers by the upgrade, and ends no lock until the clock is confirmed",
   async () => {
     using files = scratch();
     const clock = new WrongClock(files.path);
     await using network = await TestNetwork.create(1);
     const [machine] = network.machines;
-    const [current, old] = [machine.binary, releaseOf(RELEASE_0_4_0.commit)];
-    machine.binary = old;
+    machine.binary = releaseOf(RELEASE_0_4_0.commit);
     clock.set(-62 * 3_600);
     await startAlone(network, clock);
     clock.set(0);
@@ -189,13 +163,11 @@ test.if(WITH_MACHINES && compiler !== null)(
     await createLockedBucket(machine);
     const id = (await request(machine, "PUT", "/locked/old", {}, "x")).headers.get("x-amz-version-id");
     const discard = async () => (await request(machine, "DELETE", `/locked/old?versionId=${id}`)).status;
-    for (const binary of [current, old, current]) {
-      await machine.stop();
-      machine.binary = binary;
-      await startAlone(network, clock);
-      await checkLocks(machine);
-      expect(await discard()).toBe(403);
-    }
+    await machine.stop();
+    machine.binary = builtBinary();
+    await startAlone(network, clock);
+    await checkLocks(machine);
+    expect(await discard()).toBe(403);
     const [{ fix }] = await clockFindings(machine);
     const confirm = fix[1].split(" ").slice(1, 3);
     expect(await machine.ok([...confirm, "--dry-run"])).toContain('bucket "locked": object locks that end from');

@@ -1,8 +1,5 @@
 /** A store on several disks tolerates as many failed disks as its first start has printed. */
 import { expect, test } from "bun:test";
-import { builtBinary } from "../../support/harness.ts";
-import { RELEASE_0_8_0, RELEASE_0_9_0, releaseOf } from "../../support/old-release.ts";
-import { untilSuggested } from "../machine-runbooks.ts";
 import { TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { SeveralDisks } from "./several-disks.ts";
 
@@ -89,32 +86,6 @@ test.if(WITH_MACHINES)("a first start with only a code offers direct shards, unt
   expect(await store.machine.ok(["storage"])).toMatch(offer);
   await store.machine.ok(["storage", "set", "2+2", "--no-direct-shards"]);
   expect(await store.machine.ok(["storage"])).not.toContain("direct");
-});
-
-test.if(WITH_MACHINES)("a store with five SuperNodes goes back to 0.8.0, with or without preparation", async () => {
-  await using network = await TestNetwork.create(1);
-  const store = await SeveralDisks.mount(network, 5);
-  const { machine } = store;
-  await machine.foundWith(releaseOf(RELEASE_0_9_0.commit), [...store.list, "--quorum", "majority,n=5"]);
-  await store.create("--quorum", "majority,n=5");
-  await store.untilWhole(5);
-
-  // That release starts only three of them, which are a majority.
-  machine.binary = releaseOf(RELEASE_0_8_0.commit);
-  await store.create();
-  await machine.ok(["token", "create", "--name", "anna", "--role", "reader"]);
-  machine.binary = builtBinary();
-  await store.boot();
-  await store.untilWhole(5);
-
-  await store.boot("--supernodes", "3");
-  await store.untilWhole(3);
-  await untilSuggested(machine, "qdfs server … --supernodes 5");
-  machine.binary = releaseOf(RELEASE_0_8_0.commit);
-  await store.takeAway(1);
-  await store.create();
-  await machine.ok(["token", "revoke", "anna"]);
-  await store.expectReadable();
 });
 
 test.if(WITH_MACHINES)("three disks are replaced at once, although two of five SuperNodes have no majority", async () => {

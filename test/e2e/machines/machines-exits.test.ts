@@ -5,7 +5,6 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PutBucketPolicyCommand, S3Client } from "@aws-sdk/client-s3";
 import { until } from "../../support/harness.ts";
-import { RELEASE_0_3_0, RELEASE_0_9_0, releaseOf } from "../../support/old-release.ts";
 import { BUCKET, presign, statusOf, untilSettled } from "../machine-objects.ts";
 import { refused, startedCluster, type, untilSuggested } from "../machine-runbooks.ts";
 import { ROOT_KEY, SUBNETS, TestNetwork, WITH_MACHINES } from "../machines.ts";
@@ -190,10 +189,7 @@ test.if(WITH_MACHINES)("machines move to new addresses and names, without the cl
   const listOf = (hosts) => hosts.map((host) => `http://${host}${network.mount}/data1`);
   const addresses = () => network.machines.map(({ address }) => address);
   const args = [...listOf(addresses()), ...network.list(3).slice(1), "--bucket", BUCKET];
-  // A store that is founded with one older machine can go back, too.
-  node3.binary = releaseOf(RELEASE_0_9_0.commit);
   const { objects } = await startedCluster(network, args);
-  node3.binary = node1.binary;
   const renumber = async (hosts, moved) => {
     const runs = network.machines.map((machine) => machine.start(listOf(hosts)));
     for (const at of moved) await runs[at].says("qdfs renumber");
@@ -215,12 +211,6 @@ test.if(WITH_MACHINES)("machines move to new addresses and names, without the cl
 
   // A removed SuperNode joins again with the key in its old directory.
   await node1.ok(["remove", "sn-2"]);
-  await untilSettled(node1, 3);
-
-  // None of this keeps the cluster from going back to the previous release.
-  await Promise.all(network.machines.map((machine) => machine.stop()));
-  for (const machine of network.machines) machine.binary = releaseOf(RELEASE_0_3_0.commit);
-  await network.startAll(listOf(addresses()));
   await untilSettled(node1, 3);
   await objects.compare(node1);
 });

@@ -9,8 +9,7 @@ import { canLosePower, PowerDisks } from "../../power/power-disks.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { builtBinary, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { RELEASE_0_8_0, releaseOf } from "../../support/old-release.ts";
-import { foundWith, launch } from "../../support/qdfs-server.ts";
+import { launch } from "../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { expectTranscript } from "../../support/transcript.ts";
 
@@ -18,7 +17,7 @@ const PAGE = "docs/operations/damaged-database.md";
 const temporary = temporaryDirs();
 
 /** A stopped store with a backup, which lacks only draft.txt. An earlier release can be the `founder` of a single disk. */
-async function savedStore(disks: number, founder?: string) {
+async function savedStore(disks: number) {
   const home = temporary();
   for (let disk = 1; disk <= disks; disk++) mkdirSync(join(home, `d${disk}`));
   const flags = ["--port", String(await freePorts())];
@@ -57,7 +56,6 @@ async function savedStore(disks: number, founder?: string) {
       await run("qdfs cat /photos/cat.jpg | cmp - new; qdfs cat /photos/cat.jpg@1 | cmp - old; qdfs user ls | grep viewer");
     },
   };
-  if (founder !== undefined) await foundWith(founder, join(home, "d1"), flags, { HOME: home });
   await using _ = await store.start();
   await until(async () => (await shell("qdfs status --json").text()).includes('"state":"ok"'), "the store is healthy");
   await run(`
@@ -69,8 +67,8 @@ async function savedStore(disks: number, founder?: string) {
   return store;
 }
 
-test.if(LONG)("damaged records are restored or given up, and 0.8.0 can run afterwards", async () => {
-  const store = await savedStore(1, releaseOf(RELEASE_0_8_0.commit));
+test.if(LONG)("damaged records are restored or given up", async () => {
+  const store = await savedStore(1);
   store.damageHeads("d1", ["/photos/cat.jpg", "/photos/draft.txt"]);
   {
     await using server = await store.start();
@@ -84,7 +82,7 @@ test.if(LONG)("damaged records are restored or given up, and 0.8.0 can run after
     expect(await store.run("qdfs backup --to /mnt/backup/store --backup-key ~/backup.key", false)).toContain("draft.txt");
     for (const name of ["give-up", "check"]) await store.type(name);
   }
-  await using _ = await store.start(releaseOf(RELEASE_0_8_0.commit));
+  await using _ = await store.start();
   await store.expectRestored();
   await store.run("qdfs put new /photos/draft.txt");
 });

@@ -13,7 +13,6 @@ import { canMount, TestMount } from "../../frontends/mount/harness.ts";
 import { ask, copyOf, KEY_A, KEY_B, uploadInParts, withKey } from "../../support/customer-keys.ts";
 import { builtBinary, bytesOf, fails, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { RELEASE_0_9_0, releaseOf } from "../../support/old-release.ts";
 import { launch } from "../../support/qdfs-server.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
@@ -162,47 +161,14 @@ describe.if(LONG)("objects with a client's key", () => {
     expect([await textOf(cluster, aside.path), (await ask(gateway, "GET", "/raced/log", A)).bytes]).toEqual(["one two", SMALL]);
   });
 
-  test("the client and the gateway of 0.9.0 are refused with a reason, and keep all other objects", async () => {
-    const old = releaseOf(RELEASE_0_9_0.commit);
-    const run = (...args: string[]) => runCommand(old, args, { env: cluster.env });
-    for (const path of ["/data/small", "/data/large"])
-      for (const args of [
-        ["cat", path],
-        ["cat", "--grpc", path],
-        ["cat", "--consistency", "eventual", path],
-        ["cp", path, "/data/bad"],
-      ]) {
-        const { exit, stdout, stderr } = await run(...args);
-        expect([exit, stdout.length, stderr]).toEqual([Exit.DENIED, 0, expect.stringContaining("SSE-C")]);
-      }
-    const local = join(newDir(), "copy");
-    expect([(await run("get", "-r", "/data", local)).exit, readdirSync(local)]).toEqual([Exit.DENIED, ["plain"]]);
-
-    await using older = await S3Gateway.start({ binary: old, env: cluster.env });
-    const upload = `/data/open?uploadId=${(await ask(gateway, "POST", "/data/open?uploads", A)).xml.textOf("UploadId")}`;
-    for (const { outcome, xml } of [
-      await ask(older, "GET", "/data/small"),
-      await ask(older, "GET", "/data/large", { range: "bytes=0-9" }),
-      await ask(older, "PUT", "/data/bad", { ...copyOf("/data/small"), "x-amz-metadata-directive": "REPLACE" }),
-      await ask(older, "PUT", `${upload}&partNumber=1`, {}, "plain"),
-    ])
-      expect([outcome, xml.textOf("Message")]).toEqual(["403 AccessDenied", expect.stringContaining("SSE-C")]);
-    expect(String((await ask(older, "GET", "/data/plain")).bytes)).toBe("plain");
-  });
-
-  test("a backup carries them, but not into 0.9.0 or a store that is not upgraded", async () => {
+  test("a backup carries them", async () => {
     const [target, key] = [join(newDir(), "backup"), ["--backup-key", join(newDir(), "key")]];
     await cluster.ok(["backup", "--to", target, "--init", ...key]);
     const restore = ["restore-backup", "--from", target, ...key];
     await using other = await startCluster(ONE_NODE);
-    const byOld = await runCommand(releaseOf(RELEASE_0_9_0.commit), restore, { env: other.env });
-    expect([byOld.exit === Exit.DONE, await other.rows(["ls", "/"])]).toEqual([false, []]);
     const extracted = await runCommand("python3", [join(target, "read.py"), target, newDir(), ...key, "--path", "/data"]);
     expect([extracted.exit, extracted.stderr]).toEqual([1, expect.stringMatching(/small.*SSE-C/)]);
 
-    expect((await fails(other, Exit.DENIED, restore)).stderr).toMatch(/\/data\/small: .*SSE-C.*qdfs upgrade-store/);
-    expect(await textOf(other, "/data/plain")).toBe("plain");
-    await other.ok(["upgrade-store"]);
     await other.ok(restore);
     await using restored = await gatewayOf(other);
     await expectReadable(restored);

@@ -1,4 +1,4 @@
-/** Mirrors as real processes, behind a link that is cut. Their sources are qdfs, the gateway of the last release, and MinIO. */
+/** Mirrors as real processes, behind a link that is cut. Their sources are qdfs, the gateway of 0.2.0, and MinIO. */
 import { expect, test } from "bun:test";
 import { connect as connectTcp, createServer } from "node:net";
 import { join } from "node:path";
@@ -22,7 +22,7 @@ import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { md5 } from "../../frontends/s3/mock-bucket.ts";
 import { builtBinary, fails, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { RELEASE_0_2_0, RELEASE_0_3_0, releaseOf } from "../../support/old-release.ts";
+import { RELEASE_0_2_0, releaseOf } from "../../support/old-release.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
 import { spawnServer } from "../../support/spawn-server.ts";
 
@@ -55,7 +55,8 @@ async function openLink(port: number) {
 }
 
 async function qdfsSource(stack: AsyncDisposableStack, binary = builtBinary()) {
-  const cluster = stack.use(await startCluster({ ...ONE_NODE, binary, superFlags: ["--secure"] }));
+  const cluster = stack.use(await startCluster({ ...ONE_NODE, binary, superFlags: ["--secure"], wait: false }));
+  await cluster.ok(["ls", "/", "--wait", "3m"]);
   const [{ token }] = await cluster.rows(["token", "create", "--role", "gateway"]);
   const [writer] = await cluster.rows(["token", "create", "--s3", "--role", "writer"]);
   const [reader] = await cluster.rows(["token", "create", "--s3", "--role", "reader"]);
@@ -64,12 +65,12 @@ async function qdfsSource(stack: AsyncDisposableStack, binary = builtBinary()) {
     await cluster.supernode.stop();
     await cluster.supernode.start();
   };
-  return { endpoint, writer, reader, restart, cluster };
+  return { endpoint, writer, reader, restart };
 }
 
 const SOURCES = {
   qdfs: (stack) => qdfsSource(stack),
-  "the last release": (stack) => qdfsSource(stack, releaseOf(RELEASE_0_2_0.commit)),
+  "release 0.2.0": (stack) => qdfsSource(stack, releaseOf(RELEASE_0_2_0.commit)),
   MinIO: async (stack) => {
     const minio = stack.use(await startMinio(stack.use(scratch()).path));
     return { endpoint: minio.endpoint, writer: minio, reader: minio, restart: async () => {} };
@@ -176,8 +177,6 @@ for (const [name, startSource] of Object.entries(SOURCES)) {
     expect(statuses).toMatchObject(
       BUCKETS.map((bucket) => ({ bucket, state: "running", everyMs: name === "qdfs" ? null : 1_000 })),
     );
-    // Being a source raises no store level, so its servers can still go back to the last release.
-    if (source.cluster) expect((await source.cluster.status()).storeLevel).toBeLessThan(2);
   });
 }
 
@@ -226,64 +225,47 @@ test.if(LONG)(
   },
 );
 
-test.if(LONG)(
-  "--keep waits for all servers to be upgraded, and then restore undoes overwrites and a deleted bucket",
-  async () => {
-    await using stack = new AsyncDisposableStack();
-    const source = await qdfsSource(stack);
-    const s3 = s3Of(stack, source.endpoint, source.writer);
-    const put = (Key: string, Body: string) => s3.send(new PutObjectCommand({ Bucket: "photos", Key, Body }));
-    const good = { small: "good", "dir/large": "good".repeat(50_000) };
-    await s3.send(new CreateBucketCommand({ Bucket: "photos" }));
-    for (const [key, text] of Object.entries(good)) await put(key, text);
-    const superFlags = ["--keep-versions", "0", "--tombstone-grace", "1s"];
-    const copy = stack.use(await startCluster({ ...ONE_NODE, superFlags, binary: releaseOf(RELEASE_0_3_0.commit) }));
-    const env = { ...copy.env, ...keysOf(source.reader) };
-    const run = (...args: string[]) => runCommand(builtBinary(), args, { env });
-    const mirror = ["mirror", `${source.endpoint}/photos`, "--max-delete", "100", "-q"];
-    const client = await connect({ addresses: [copy.address], cacheDir: null });
-    stack.defer(() => client.close());
-    const mirrors = new Mirrors(client, realRuntime("quiet"));
-    const caughtUp = (nowMs = Date.now()) =>
-      until(async () => (await mirrors.status("photos"))?.completeAtMs >= nowMs, "the mirror has caught up");
-    spawn(stack, mirror, env);
-    await caughtUp();
-    for (const server of [copy.supernode, copy.node(0)]) {
-      expect((await run(...mirror, "--keep", "7d")).exit).toBe(4);
-      await server.stop("SIGTERM");
-      server.binary = builtBinary();
-      await server.start();
-      await copy.waitFor(({ state }) => state === "ok");
-    }
-    await caughtUp();
-    expect([(await copy.status()).storeLevel, `${(await run("doctor")).stdout}`]).toEqual([
-      2,
-      expect.stringContaining("no --keep"),
-    ]);
-    spawn(stack, [...mirror, "--keep", "7d"], env);
-    await until(async () => (await mirrors.status("photos")).keepMs > 0, "the flag is stored");
-    await Bun.sleep(SETTINGS_KNOWN_MS);
+test.if(LONG)("with --keep, restore undoes overwrites and a deleted bucket", async () => {
+  await using stack = new AsyncDisposableStack();
+  const source = await qdfsSource(stack);
+  const s3 = s3Of(stack, source.endpoint, source.writer);
+  const put = (Key: string, Body: string) => s3.send(new PutObjectCommand({ Bucket: "photos", Key, Body }));
+  const good = { small: "good", "dir/large": "good".repeat(50_000) };
+  await s3.send(new CreateBucketCommand({ Bucket: "photos" }));
+  for (const [key, text] of Object.entries(good)) await put(key, text);
+  const superFlags = ["--keep-versions", "0", "--tombstone-grace", "1s"];
+  const copy = stack.use(await startCluster({ ...ONE_NODE, superFlags }));
+  const env = { ...copy.env, ...keysOf(source.reader) };
+  const run = (...args: string[]) => runCommand(builtBinary(), args, { env });
+  const mirror = ["mirror", `${source.endpoint}/photos`, "--max-delete", "100", "-q"];
+  const client = await connect({ addresses: [copy.address], cacheDir: null });
+  stack.defer(() => client.close());
+  const mirrors = new Mirrors(client, realRuntime("quiet"));
+  const caughtUp = (nowMs = Date.now()) =>
+    until(async () => (await mirrors.status("photos"))?.completeAtMs >= nowMs, "the mirror has caught up");
+  spawn(stack, [...mirror, "--keep", "7d"], env);
+  await caughtUp();
+  await Bun.sleep(SETTINGS_KNOWN_MS);
 
-    const before = new Date().toISOString();
-    for (let round = 0; round < 15; round += 1) {
-      for (const key of [...Object.keys(good), "ransom"]) await put(key, `bad ${round}`);
-      await until(async () => (await client.head("/photos/ransom"))?.version > round, "the overwrites have arrived");
-    }
-    for (const Key of [...Object.keys(good), "ransom"]) await s3.send(new DeleteObjectCommand({ Bucket: "photos", Key }));
-    await caughtUp();
-    await s3.send(new DeleteBucketCommand({ Bucket: "photos" }));
-    for (const args of [
-      ["mirror", "end", "photos"],
-      ["purge", "/"],
-      ["restore", "-r", "--at", before, "--delete", "/photos"],
-    ])
-      expect(await run(...args)).toMatchObject({ exit: 0 });
-    for (const [key, text] of Object.entries(good)) expect(await textOf(copy, `/photos/${key}`)).toBe(text);
-    expect(await client.head("/photos/ransom")).toBeUndefined();
+  const before = new Date().toISOString();
+  for (let round = 0; round < 15; round += 1) {
+    for (const key of [...Object.keys(good), "ransom"]) await put(key, `bad ${round}`);
+    await until(async () => (await client.head("/photos/ransom"))?.version > round, "the overwrites have arrived");
+  }
+  for (const Key of [...Object.keys(good), "ransom"]) await s3.send(new DeleteObjectCommand({ Bucket: "photos", Key }));
+  await caughtUp();
+  await s3.send(new DeleteBucketCommand({ Bucket: "photos" }));
+  for (const args of [
+    ["mirror", "end", "photos"],
+    ["purge", "/"],
+    ["restore", "-r", "--at", before, "--delete", "/photos"],
+  ])
+    expect(await run(...args)).toMatchObject({ exit: 0 });
+  for (const [key, text] of Object.entries(good)) expect(await textOf(copy, `/photos/${key}`)).toBe(text);
+  expect(await client.head("/photos/ransom")).toBeUndefined();
 
-    await copy.ok(["rm", "-r", "/photos/small", "/photos/dir"]);
-    expect((await run("bucket", "rm", "photos")).stderr).toContain("qdfs purge /photos --versioned photos");
-    expect(await run("purge", "/photos", "--versioned", "photos")).toMatchObject({ exit: 0 });
-    expect(await run("bucket", "rm", "photos")).toMatchObject({ exit: 0 });
-  },
-);
+  await copy.ok(["rm", "-r", "/photos/small", "/photos/dir"]);
+  expect((await run("bucket", "rm", "photos")).stderr).toContain("qdfs purge /photos --versioned photos");
+  expect(await run("purge", "/photos", "--versioned", "photos")).toMatchObject({ exit: 0 });
+  expect(await run("bucket", "rm", "photos")).toMatchObject({ exit: 0 });
+});

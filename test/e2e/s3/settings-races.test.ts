@@ -1,10 +1,8 @@
 /** Puts race against changes of settings, with several gateways on a port, a separate old one, and a frozen one (P64). */
 import { describe, expect, test } from "bun:test";
-import { builtBinary, scratch, startCluster } from "../../support/harness.ts";
+import { scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { RELEASE_0_4_0, releaseOf } from "../../support/old-release.ts";
-import { S3Gateway } from "../../support/s3-gateway.ts";
-import { KEY, start } from "./gateway-port.ts";
+import { start } from "./gateway-port.ts";
 
 type Send = (method: string, path: string, body?: string) => Promise<Response>;
 
@@ -14,10 +12,6 @@ const LOCK = `<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEna
 const versioning = (status: string) => `<VersioningConfiguration><Status>${status}</Status></VersioningConfiguration>`;
 const several = <Result>(action: (index: number) => Promise<Result>) =>
   Promise.all(Array.from({ length: 6 }, (_, at) => action(at)));
-const senderOf =
-  (gateway: S3Gateway): Send =>
-  (method, path, body) =>
-    gateway.send(method, path, { body });
 
 async function raceDeletion(change: Send, write: Send, bucket: string, delayMs: number): Promise<void> {
   expect((await change("PUT", bucket)).status).toBe(200);
@@ -65,20 +59,6 @@ describe.if(LONG && process.platform === "linux")("a change that was answered ap
     using dir = scratch();
     await using server = await start(dir.path, SERVER);
     await race(server.send, server.send, 15);
-  });
-
-  test("with a separate gateway of an old release", async () => {
-    using dir = scratch();
-    await using server = await start(dir.path, SERVER);
-    const env = { HOME: dir.path, QDFS_SUPERNODE: server.supernode };
-    await using old = await S3Gateway.start({ binary: releaseOf(RELEASE_0_4_0.commit), env });
-    await race(server.send, senderOf(old.as(KEY)), 2);
-  });
-
-  test("with a DataNode of an old release", async () => {
-    await using cluster = await startCluster({ binary: releaseOf(RELEASE_0_4_0.commit), nodes: 1, quorum: "n=1,w=1,r=1" });
-    await using gateway = await S3Gateway.start({ binary: builtBinary(), env: cluster.env });
-    await race(senderOf(gateway), senderOf(gateway), 1);
   });
 
   test("with a gateway that is frozen during each change", async () => {

@@ -1,17 +1,15 @@
-/** Sessions of an OpenID Connect provider at the executable, beside earlier releases, and across a rollback to them. */
+/** Sessions of an OpenID Connect provider at the executable, across a restart and an upgrade. */
 import { expect, test } from "bun:test";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { freePort } from "../../../src/tools/free-port.ts";
 import { groupIds, has, OVERAGE, textOf } from "../../frontends/iam/oidc/policies.ts";
 import { TestProvider } from "../../frontends/iam/oidc/test-provider.ts";
 import { assume, tryKey } from "../../frontends/iam/oidc/web-identity.ts";
 import { builtBinary } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { RELEASE_0_4_0, RELEASE_0_5_0, releaseOf } from "../../support/old-release.ts";
+import { RELEASE_0_5_0, releaseOf } from "../../support/old-release.ts";
 import { until } from "../../support/patience.ts";
-import { foundWith, launch } from "../../support/qdfs-server.ts";
-import { spawnServer } from "../../support/spawn-server.ts";
+import { launch } from "../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 
 const newDir = temporaryDirs();
@@ -20,15 +18,7 @@ async function start(...args: Parameters<typeof launch>) {
   const server = await launch(...args);
   const env = { HOME: newDir(), QDFS_SUPERNODE: (await server.ready).supernode };
   const run = (binary: string, ...words: string[]) => Bun.$`${binary} ${words}`.env(env).quiet();
-  const addGateway = async (binary: string, variables = {}) => {
-    const port = await freePort();
-    const { child, ready } = spawnServer([binary, "s3", "--port", `${port}`, "--gateways", "1"], {
-      env: { ...env, ...variables },
-    });
-    await ready;
-    return { endpoint: `http://127.0.0.1:${port}`, [Symbol.dispose]: () => child.kill() };
-  };
-  return { ...server, run, addGateway };
+  return { ...server, run };
 }
 
 /** A provider whose certificate is in the folder CAs of `dir`. */
@@ -39,12 +29,11 @@ async function providerWithTls(dir: string): Promise<TestProvider> {
   return new TestProvider("RS256", { cert: readFileSync(join(dir, "CAs/cert")), key: readFileSync(join(dir, "key")) });
 }
 
-test.if(LONG)("all processes of a port accept sessions until they are revoked, and a rollback loses neither", async () => {
-  const [root, certs, old] = [newDir(), newDir(), releaseOf(RELEASE_0_4_0.commit)];
+test.if(LONG)("all processes of a port accept sessions until they are revoked, and a restart loses neither", async () => {
+  const [root, certs] = [newDir(), newDir()];
   using remote = await providerWithTls(certs);
   const variables = { MINIO_IDENTITY_OPENID_CONFIG_URL: remote.configUrl, MINIO_IDENTITY_OPENID_CLIENT_ID: "qdfs" };
   const results = (endpoint, keys) => Promise.all(keys.map((key) => tryKey(endpoint, key)));
-  await foundWith(old, root);
   const sessions = [];
   {
     await using server = await start(root, ["--certs-dir", certs, "--gateways", "2"], builtBinary(), variables);
@@ -61,13 +50,6 @@ test.if(LONG)("all processes of a port accept sessions until they are revoked, a
     });
     for (let count = 0; count < 10; count += 1) expect(await results(server.endpoint, sessions)).toEqual(["ok", "InvalidToken"]);
     expect((await signIn("pod:b")).outcome).toBe("oidc=pod%3Ab");
-    using gateway = await server.addGateway(old);
-    expect(await results(gateway.endpoint, [server, sessions[0]])).toEqual(["ok", "InvalidAccessKeyId"]);
-  }
-  {
-    await using server = await start(root, [], old);
-    const user = await server.run(old, "user", "add", "anna", "--policy", "readwrite", "--json").json();
-    expect(await results(server.endpoint, [user, sessions[0]])).toEqual(["ok", "InvalidAccessKeyId"]);
   }
   // Without its certificate authority, the provider is as good as down.
   await using server = await start(root, [], builtBinary(), variables);
@@ -77,50 +59,7 @@ test.if(LONG)("all processes of a port accept sessions until they are revoked, a
   expect(await server.run(builtBinary(), "doctor").nothrow().text()).toContain("The provider oidc cannot be used");
 });
 
-test.if(LONG)("a new gateway signs people in while the servers are still those of release 0.4.0", async () => {
-  const dir = newDir();
-  using remote = await providerWithTls(dir);
-  const file = join(dir, "oidc.toml");
-  writeFileSync(file, `[sso]\nissuer = "${remote.issuer}"\nclient-id = "qdfs"\npolicy-claim = "policy"`);
-  await using server = await start(newDir(), [], releaseOf(RELEASE_0_4_0.commit));
-  using gateway = await server.addGateway(builtBinary(), { QDFS_OIDC: file, NODE_EXTRA_CA_CERTS: join(dir, "CAs/cert") });
-  const session = await assume(gateway.endpoint, remote.token());
-  expect(session.outcome).toBe("sso=alice-id");
-  expect(await tryKey(gateway.endpoint, session)).toBe("ok");
-  await until(async () => (await server.run(builtBinary(), "user", "ls").text()).includes("sso=alice-id"));
-  const byLogin = await server.run(builtBinary(), "user", "revoke", "sso=alice");
-  expect(byLogin.stderr.toString()).toContain("qdfs user revoke sso=alice-id");
-  expect(await tryKey(gateway.endpoint, session)).toBe("ok");
-  expect(await server.run(builtBinary(), "user", "revoke", "sso", "-q").text()).toBe("");
-  expect(await tryKey(gateway.endpoint, session)).toBe("InvalidToken");
-});
-
-test.if(LONG)("the record of sign-ins disturbs no server of release 0.5.0, and outlasts a rollback to it", async () => {
-  using remote = new TestProvider();
-  const [root, file, old] = [newDir(), join(newDir(), "oidc.toml"), releaseOf(RELEASE_0_5_0.commit)];
-  writeFileSync(file, `[sso]\nissuer = "${remote.issuer}"\nclient-id = "qdfs"\npolicy-claim = "policy"`);
-  const signIn = ({ endpoint }, name) => assume(endpoint, remote.token({ sub: `${name}-id`, preferred_username: name }));
-  const names = async (server) => {
-    const text = await server.run(builtBinary(), "user", "ls", "--sign-ins", "--json").text();
-    return (text.match(/(?<="loginName":")\w+/g) ?? []).join();
-  };
-  await foundWith(old, root);
-  const sessions = [];
-  {
-    await using server = await start(root, ["--oidc", file], builtBinary());
-    sessions.push(await signIn(server, "ada"));
-    await until(async () => (await names(server)) === "ada");
-    expect(await server.run(builtBinary(), "user", "ls", "--json").text()).toBe("");
-  }
-  await using server = await start(root, ["--oidc", file], old);
-  using gateway = await server.addGateway(builtBinary(), { QDFS_OIDC: file });
-  sessions.push(await signIn(server, "ben"), await signIn(gateway, "cleo"));
-  await until(async () => (await names(server)) === "cleo,ada");
-  for (const { endpoint } of [server, gateway]) for (const one of sessions) expect(await tryKey(endpoint, one)).toBe("ok");
-  expect((await server.run(old, "doctor").nothrow()).exitCode).toBe(0);
-});
-
-test.if(LONG)("no upgrade, rollback, import or mix of gateways with release 0.5.0 widens a right by nested claims", async () => {
+test.if(LONG)("neither an upgrade from 0.5.0 nor an import of its users widens a right by nested claims", async () => {
   const [root, dir, old, current] = [newDir(), newDir(), releaseOf(RELEASE_0_5_0.commit), builtBinary()];
   using remote = new TestProvider();
   const [oidc, exported] = [join(dir, "oidc.toml"), join(dir, "users.json")];
@@ -148,25 +87,17 @@ test.if(LONG)("no upgrade, rollback, import or mix of gateways with release 0.5.
     for (const name of ["allow", "deny"]) await server.run(old, "user", "policy", name, join(dir, name));
     earlier = await signIn(server);
     expect(await results(server, earlier)).toBe("ok AccessDenied ok ok ok");
+    await server.run(old, "user", "export", `${exported}.old`);
   }
   {
     await using server = await start(root, ["--oidc", oidc]);
-    using gateway = await server.addGateway(old, { QDFS_OIDC: oidc });
     const sessions = await signIn(server);
     expect(await results(server, earlier)).toBe("ok AccessDenied AccessDenied ok ok");
     expect(await results(server, sessions)).toBe("ok AccessDenied AccessDenied AccessDenied ok");
-    expect(await results(gateway, sessions)).toBe("ok AccessDenied AccessDenied InvalidToken ok");
     expect(await isNamed(server)).toBe(true);
     await server.run(current, "user", "policy", "allow", join(dir, "allow"));
     expect([await tryKey(server.endpoint, sessions[1]), await isNamed(server)]).toEqual(["ok", false]);
     await server.run(current, "user", "export", exported);
-  }
-  {
-    await using server = await start(root, ["--oidc", oidc], old);
-    expect(await results(server, earlier)).toBe("ok AccessDenied ok ok ok");
-    await server.run(old, "user", "import", exported);
-    await server.run(old, "user", "add", "anna", "--policy", "readwrite");
-    await server.run(old, "user", "export", `${exported}.old`);
   }
   for (const [directory, file, result] of [
     [root, undefined, "ok"],

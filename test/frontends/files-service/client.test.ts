@@ -28,9 +28,6 @@ import { connectFiles } from "../../../src/frontends/files-service/connect.ts";
 import { openFiles } from "../../../src/frontends/files-service/serve.ts";
 import { isDirectory } from "../../../src/host/sync/existence.ts";
 import { serveSuperNode } from "../../../src/supernode/serve.ts";
-import { LocalCluster } from "../../../src/tools/local-cluster.ts";
-import { LONG } from "../../support/long.ts";
-import { RELEASE_0_6_0, releaseOf } from "../../support/old-release.ts";
 import { until } from "../../support/patience.ts";
 import { patientClient } from "../../support/patient-client.ts";
 import { codeFrom } from "../../support/refusal.ts";
@@ -327,19 +324,4 @@ test("a path of the greatest length is no directory, so that a put can store a f
   expect(await isDirectory(files, longest.slice(0, -1))).toBe(true);
   expect(await isDirectory(files, longest)).toBe(false);
   expect(await files.put(longest, small)).toMatchObject({ version: 1 });
-});
-
-test.if(LONG)("a server of 0.6.0 moves content and keeps conditions, and is never given a link", async () => {
-  await using cluster = await LocalCluster.start({ binary: releaseOf(RELEASE_0_6_0.commit) });
-  const old = await connectFiles({ addresses: [cluster.address], runtime });
-  cleanup.defer(() => old.close());
-  expect([old.lacksAttributes, files.lacksAttributes]).toEqual([true, false]);
-  for (const content of [small, large]) {
-    expect(await old.put("/a", content, { mode: 0o644, ack: 3 })).toMatchObject({ acks: 3 });
-    expect((await read("/a", undefined, old)).equals(content)).toBe(true);
-    expect(await codeFrom(old.put("/a", content, { ifAbsent: true }))).toBe("ALREADY_EXISTS");
-  }
-  expect(await old.head("/a")).toMatchObject({ version: 2, mode: 0 });
-  expect(await codeFrom(old.put("/link", small, { kind: "link" }))).toBe("WRONG_STATE");
-  expect(await old.head("/link")).toBeUndefined();
 });

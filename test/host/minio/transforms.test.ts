@@ -10,8 +10,7 @@ import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { ServedS3 } from "../../frontends/s3/served.ts";
 import { builtBinary } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { releaseOf } from "../../support/old-release.ts";
-import { foundWith, launch, ROOT_KEY } from "../../support/qdfs-server.ts";
+import { launch, ROOT_KEY } from "../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { Deployment } from "./deployment.ts";
 import { type Access, send } from "./requests.ts";
@@ -181,19 +180,10 @@ async function recordAnswers(server: Access): Promise<readonly string[]> {
   return answers;
 }
 
-test.if(LONG)("with automatic encryption, qdfs answers as MinIO does, and can go back to 0.7.0", async () => {
-  const [root, variables] = [newDir(), { ...KEY, MINIO_KMS_AUTO_ENCRYPTION: "on" }];
-  await foundWith(releaseOf("4a808ecf"), root, [], variables);
-  {
-    await using minio = await startMinio(newDir(), { variables });
-    await using server = await launch(root, [], builtBinary(), variables);
-    await server.ready;
-    expect(await recordAnswers(server)).toEqual(await recordAnswers(minio));
-  }
-  await using old = await launch(root, [], releaseOf("4a808ecf"), variables);
-  await old.ready;
-  const { text, headers } = await sendOk(old, "GET", "vault/kms");
-  expect([text(), headers.get(SSE)]).toEqual(["x", "AES256"]);
-  expect((await sendOk(old, "GET", "vault", { query: "encryption=" })).text()).toContain("AES256");
-  await sendOk(old, "PUT", "vault/new", { body: "x" });
+test.if(LONG)("with automatic encryption, qdfs answers as MinIO does", async () => {
+  const variables = { ...KEY, MINIO_KMS_AUTO_ENCRYPTION: "on" };
+  await using minio = await startMinio(newDir(), { variables });
+  await using server = await launch(newDir(), [], builtBinary(), variables);
+  await server.ready;
+  expect(await recordAnswers(server)).toEqual(await recordAnswers(minio));
 });

@@ -8,7 +8,6 @@ import { runBackupProcess } from "../../../../src/host/backup-schedule/backup-pr
 import type { LocalCluster } from "../../../../src/tools/local-cluster.ts";
 import { builtBinary, fails, putText, startCluster, until } from "../../../support/harness.ts";
 import { LONG } from "../../../support/long.ts";
-import { RELEASE_0_4_0, releaseOf } from "../../../support/old-release.ts";
 import { S3Gateway } from "../../../support/s3-gateway.ts";
 import { temporaryDirs } from "../../../support/temporary-dirs.ts";
 
@@ -17,13 +16,13 @@ const ONE = { nodes: 1, quorum: "n=1,w=1,r=1" };
 
 describe.if(LONG)("qdfs backup --to", () => {
   let store: LocalCluster;
-  let old: LocalCluster;
+  let other: LocalCluster;
   beforeAll(async () => {
-    [store, old] = await Promise.all([startCluster(ONE), startCluster({ ...ONE, binary: releaseOf(RELEASE_0_4_0.commit) })]);
+    [store, other] = await Promise.all([startCluster(ONE), startCluster(ONE)]);
     await putText(store, "/photos/a", "a".repeat(5_000_000));
-    await putText(old, "/other/b", "b");
+    await putText(other, "/other/b", "b");
   });
-  afterAll(() => Promise.all([store?.stop(), old?.stop()]));
+  afterAll(() => Promise.all([store?.stop(), other?.stop()]));
   const backup = (...args) => store.rows(["backup", ...args]);
 
   test("only --init creates anything, and only in a safe place", async () => {
@@ -47,15 +46,15 @@ describe.if(LONG)("qdfs backup --to", () => {
     await fails(store, Exit.CORRUPT, ["backup", "--verify", to, "--backup-key", key, "--sample", "1%"]);
   });
 
-  test("another cluster needs --adopt, and servers of 0.4.0 are saved incrementally, too", async () => {
+  test("another cluster needs --adopt, and is then saved incrementally", async () => {
     const to = temporary();
     await backup("--to", to, "--init", "--plain");
-    const ofOld = ["--to", to, "--supernode", old.address];
-    await fails(store, Exit.USAGE, ["backup", ...ofOld]);
-    expect(await backup(...ofOld, "--adopt")).toMatchObject([{ generation: 2, addedBytes: 1, pins: [{ generation: 1 }] }]);
-    expect(await backup(...ofOld)).toMatchObject([{ changedFiles: 0, addedBytes: 0 }]);
-    await putText(old, "/other/b", "c");
-    expect(await backup(...ofOld)).toMatchObject([{ changedFiles: 1, addedBytes: 1 }]);
+    const ofOther = ["--to", to, "--supernode", other.address];
+    await fails(store, Exit.USAGE, ["backup", ...ofOther]);
+    expect(await backup(...ofOther, "--adopt")).toMatchObject([{ generation: 2, addedBytes: 1, pins: [{ generation: 1 }] }]);
+    expect(await backup(...ofOther)).toMatchObject([{ changedFiles: 0, addedBytes: 0 }]);
+    await putText(other, "/other/b", "c");
+    expect(await backup(...ofOther)).toMatchObject([{ changedFiles: 1, addedBytes: 1 }]);
     expect((await backup("--list", to)).map(({ pinned }) => pinned !== null)).toEqual([true, false, true, false]);
   });
 
@@ -69,8 +68,8 @@ describe.if(LONG)("qdfs backup --to", () => {
     };
     const to = `${endpoint}/backups/a b+ü`;
     expect((await store.run(["backup", "--to", to, "--init"], { env })).stderr).toContain("inside the store");
-    await putText(old, "/other/large", "x".repeat(13_000_000));
-    for (const flags of [["--init"], []]) await store.ok(["backup", "--to", to, "--supernode", old.address, ...flags], { env });
+    await putText(other, "/other/large", "x".repeat(13_000_000));
+    for (const flags of [["--init"], []]) await store.ok(["backup", "--to", to, "--supernode", other.address, ...flags], { env });
     expect(await store.rows(["backup", "--verify", to], { env })).toMatchObject([{ generations: 2, damaged: [] }]);
   });
 

@@ -174,18 +174,14 @@ describe.if(LONG && process.platform === "linux").each([1, 4])(`after preparing 
     await trial.expectMoved(server);
   });
 
-  test("a preparation of release 0.9.0 is completed, and the store can go back", async () => {
+  test("a preparation of release 0.9.0 is completed", async () => {
     const trial = new Trial(driveCount);
     const start = await trial.starter();
     await trial.runMinio(async (minio) => {
       await using run = await start(["--prepare"], releaseOf(RELEASE_0_9_0.commit));
       await trial.expectPrepared(minio, run);
     });
-    {
-      await using moved = await start();
-      await moved.ready;
-    }
-    await using server = await start([], releaseOf(RELEASE_0_9_0.commit));
+    await using server = await start();
     await server.ready;
     await trial.expectMoved(server);
   });

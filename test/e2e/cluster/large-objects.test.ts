@@ -1,4 +1,4 @@
-/** The old versions of objects with 10,000 parts, on real servers and across a rollback. */
+/** The old versions of objects with 10,000 parts, on real servers. */
 import { expect, test } from "bun:test";
 import { connect } from "../../../src/client/connect.ts";
 import { forEachConcurrently } from "../../../src/core/base/concurrency/parallel.ts";
@@ -6,7 +6,6 @@ import { LOCK } from "../../../src/core/cluster/retention/locks.ts";
 import { MIB, PARTS_MAX } from "../../../src/core/limits.ts";
 import { bytesOf, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { RELEASE_0_7_0, releaseOf } from "../../support/old-release.ts";
 import { codeFrom } from "../../support/refusal.ts";
 
 async function openStore() {
@@ -76,22 +75,14 @@ test.if(LONG)("versioning, --keep, locks and the trash hold, and only other obje
   });
 });
 
-test.if(LONG)("release 0.7.0 reads, replicates and restores the previous version of an object of 117 GiB", async () => {
+test.if(LONG)("the previous version of an object of 117 GiB is replicated and restored", async () => {
   await using store = await openStore();
   const { cluster, client } = store;
   const contents = [1, 2].map((seed) => bytesOf(12 * MIB, seed));
   for (const content of contents) await store.upload("/plain/f", [content]);
   expect((await cluster.ok(["versions", "--grpc", "/plain/f"])).stderr).toContain("may keep only one old version");
-  const old = releaseOf(RELEASE_0_7_0.commit);
   const [first] = cluster.nodes;
-  for (const server of [cluster.supernode, first]) {
-    await server.stop("SIGTERM");
-    server.binary = old;
-    await server.start();
-  }
-  const second = cluster.addNode();
-  second.binary = old;
-  await second.start();
+  await cluster.addNode().start();
   await cluster.ok(["drain", "dn-1"]);
   await cluster.waitFor(({ nodes, rebalance }) => rebalance === null && nodes[0].partitions === 0);
   await first.stop("SIGTERM");

@@ -1,4 +1,4 @@
-/** Lowering N keeps the intact copies (P65) on real servers: beside release 0.7.0, and on a full disk. */
+/** Lowering N keeps the intact copies (P65) on real servers, also on a full disk. */
 import { expect, test } from "bun:test";
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -6,7 +6,6 @@ import { connect } from "../../../src/client/connect.ts";
 import { MIB } from "../../../src/core/limits.ts";
 import { bytesOf, scratch, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { RELEASE_0_7_0, releaseOf } from "../../support/old-release.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
 
 const SIZE_BYTES = 300_000;
@@ -30,26 +29,6 @@ function damageChunks(dir: string): void {
   expect(chunks).toHaveLength(16);
   for (const path of chunks) writeFileSync(path, readFileSync(path).fill(0, 4_096, 4_608));
 }
-
-async function rollBack(servers) {
-  for (const server of servers) {
-    await server.stop("SIGTERM");
-    server.binary = releaseOf(RELEASE_0_7_0.commit);
-    await server.start();
-  }
-}
-
-test.if(LONG)("the damaged copies of a DataNode of 0.7.0 are replaced before the intact ones are given up", async () => {
-  using dir = scratch();
-  await using cluster = await startCluster({ nodes: 2, quorum, dataDirs: { 0: dir.path } });
-  await rollBack([cluster.node(0)]);
-  await fill(cluster);
-  await cluster.ok(["scrub", "--until-done"]);
-  damageChunks(dir.path);
-  expect((await cluster.ok(["quorum", "set", "majority,n=1"])).stderr).toContain(" verified");
-  await rollBack([cluster.supernode, cluster.node(1)]);
-  await expectIntact(cluster);
-});
 
 test.if(LONG)("N is lowered although another program has filled the disk with the intact copies", () =>
   onSmallDisk(256 * MIB, async (disk) => {

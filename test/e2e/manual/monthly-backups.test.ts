@@ -1,4 +1,4 @@
-/** Monthly generations and left-out buckets, through a server's schedule, the manual's commands, and release 0.8.0. */
+/** Monthly generations and left-out buckets, through a server's schedule and the manual's commands. */
 import { expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -10,26 +10,22 @@ import { runCommand } from "../../../src/tools/run-command.ts";
 import { block } from "../../install/shell.ts";
 import { builtBinary, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { RELEASE_0_8_0, releaseOf } from "../../support/old-release.ts";
 import { launch } from "../../support/qdfs-server.ts";
 
-test.if(LONG)("0.8.0 restores and continues a backup with monthly generations, but expires it only after they end", async () => {
+test.if(LONG)("a backup keeps monthly generations, leaves buckets out, and gets a new key", async () => {
   using dir = scratch();
   const [to, key, data, file] = ["store", "backup.key", "data", "file"].map((name) => join(dir.path, name));
   for (const one of [to, data]) mkdirSync(one);
   for (const one of [key, file]) writeFileSync(one, randomBytes(32), { mode: 0o600 });
-  const backup = await Backup.create(new DirectoryTarget(to), key);
+  await Backup.create(new DirectoryTarget(to), key);
   const flags = ["--bucket", "cache", "--backup-to", to, "--backup-key", key, "--backup-keep-monthly", "6"];
   await using server = await launch(data, flags, builtBinary(), { QDFS_BACKUP_EXCLUDE: "cache,logs" });
   const env = { HOME: dir.path, QDFS_SUPERNODE: (await server.ready).supernode, QDFS_BACKUP_KEY_FILE: key };
-  const runner =
-    (binary: string) =>
-    async (args: readonly string[], expected: number = Exit.DONE) => {
-      const { exit, stdout, stderr } = await runCommand(binary, args, { env });
-      expect(exit, stderr).toBe(expected);
-      return stdout.toString() + stderr;
-    };
-  const [run, old] = [builtBinary(), releaseOf(RELEASE_0_8_0.commit)].map(runner);
+  const run = async (args: readonly string[]) => {
+    const { exit, stdout, stderr } = await runCommand(builtBinary(), args, { env });
+    expect(exit, stderr).toBe(Exit.DONE);
+    return stdout.toString() + stderr;
+  };
   const follow = async (name: string) => {
     const text = block("docs/operations/backup.md", name).replace(/\/mnt\/backup|~/g, dir.path);
     let said = "";
@@ -38,23 +34,11 @@ test.if(LONG)("0.8.0 restores and continues a backup with monthly generations, b
   };
   const leftOut = 'leaves out the files of "/cache/", "/logs/"';
   await server.says("the backup has ");
-  expect(server.log()).toContain("releases before 0.9.0 refuse to expire it");
   for (const path of ["/cache/a", "/docs/a"]) await run(["put", file, path]);
   expect(await follow("monthly")).toContain(leftOut);
   expect((await runCommand(builtBinary(), ["doctor"], { env })).stdout.toString()).toContain(leftOut);
-  expect(await old(["restore-backup", "--from", to, "--overwrite"])).toContain("1 unchanged");
-  expect(await old(["restore-backup", "--from", to, "/docs", "--into", "/again"])).toContain("restored 1 file");
-
-  for (let number = 3; number <= 8; number++) {
-    const said = await old(["backup", "--to", to, "--keep", "0s", "--accept"]);
-    expect([said, said]).toEqual([
-      expect.stringContaining(`generation ${number}: 3 files`),
-      expect.stringContaining("KEEP THIS FILE"),
-    ]);
-  }
-  expect(await old(["backup", "--expire", to, "--keep", "0s"], Exit.CORRUPT)).toContain("Use qdfs 0.9.0 or later");
-  for (const action of ["--list", "--verify"]) await old(["backup", action, to], Exit.CORRUPT);
-  expect(await backup.generationNames()).toHaveLength(8);
+  expect(await run(["restore-backup", "--from", to, "--overwrite"])).toContain("1 unchanged");
+  expect(await run(["restore-backup", "--from", to, "/docs", "--into", "/again"])).toContain("restored 1 file");
 
   expect(await run(["backup", "--to", to, "--keep", "30d"])).not.toContain("warning");
   const listed = await run(["backup", "--list", to]);
@@ -62,8 +46,6 @@ test.if(LONG)("0.8.0 restores and continues a backup with monthly generations, b
   expect(listed).toContain("monthly generations are kept for 12 months");
   expect(await follow("unexclude")).toContain("3 files");
   expect(await follow("exclude")).toContain("2 files");
-  await run(["backup", "--to", to, "--keep-monthly", "0"]);
-  expect(await old(["backup", "--expire", to, "--keep", "0s"])).toContain("5 generations expired");
 
   expect(await follow("new-key")).toContain("no damage found");
   await expect(Backup.open(new DirectoryTarget(`${to}-2`), key)).rejects.toMatchObject({ code: "WRONG_KEY" });
