@@ -1,11 +1,16 @@
-/** `--secrets-file`: the secrets that a server makes go into a file, because its output usually ends up in a log. */
-import { accessSync, constants, existsSync, statSync } from "node:fs";
-import { dirname, resolve } from "node:path";
+/** Where the secrets that a server makes go: to a terminal, or to a private file. Any other output may end up in a log. */
+import { createHash } from "node:crypto";
+import { accessSync, constants, existsSync, mkdirSync, mkdtempSync, statSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join, resolve } from "node:path";
 import { Option } from "clipanion";
 import { shellQuote } from "../../core/base/shell.ts";
 import { asLocalFailure, localFailure } from "../../host/local/local-failure.ts";
 import { writeDurably } from "../../host/local/replace-file.ts";
 import { readSmallFile } from "../../host/local/small-file.ts";
+import { PARENT_ENV } from "../../host/supervisor/child-protocol.ts";
+import { GENERATED_SECRETS } from "../../host/supervisor/up-directory.ts";
+import { clustersFile } from "../locations/clusters.ts";
 
 const NAMES = {
   admin: "QDFS_ADMIN_TOKEN",
@@ -18,7 +23,37 @@ const NAMES = {
 export type Secrets = { readonly [Name in keyof typeof NAMES]?: string | undefined };
 
 export function secretsFileOption() {
-  return Option.String("--secrets-file", { description: "FILE write new tokens and keys into this file, and do not print them" });
+  return Option.String("--secrets-file", {
+    description: `FILE write new tokens and keys into this private file (default: print them on a terminal, or else write them to ${GENERATED_SECRETS} in the data directory)`,
+  });
+}
+
+/** Whether a server may print secrets: its output is a terminal, or a pipe to its supervisor. `named` is --secrets-file. */
+export function printsSecrets(named: string | undefined): boolean {
+  return named === undefined && (process.stdout.isTTY || process.env[PARENT_ENV] !== undefined);
+}
+
+/** The file for the secrets that a server may not print. The caller prints its name. Call this only if there is a secret. */
+export function secretsFileFor(named: string | undefined, dataDir: string, isEncrypted: boolean): string {
+  return named ?? (isEncrypted ? secretsFileOutside(dataDir) : join(resolve(dataDir), GENERATED_SECRETS));
+}
+
+/** The disk of an encrypted store must hold no readable secret, so the file is among the user's settings. */
+function secretsFileOutside(dataDir: string): string {
+  const name = `secrets-${createHash("sha256").update(resolve(dataDir)).digest("hex").slice(0, 8)}`;
+  const settings = dirname(clustersFile());
+  try {
+    mkdirSync(settings, { recursive: true, mode: 0o700 });
+    accessSync(settings, constants.W_OK);
+    if (!join(settings, name).startsWith(join(resolve(dataDir), "/"))) return join(settings, name);
+  } catch {
+    // The user of a container or a service often has no home directory.
+  }
+  try {
+    return join(mkdtempSync(join(tmpdir(), "qdfs-")), name);
+  } catch {
+    return join(settings, name); // A start that has a secret to write reports why it cannot.
+  }
 }
 
 /**

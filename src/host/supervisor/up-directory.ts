@@ -20,6 +20,8 @@ export const NODES_MAX = 32;
 export const NODE_COUNT = "node_count";
 /** Holds the port that `qdfs server` chose because the default one was in use. No bucket can have this name. */
 export const CHOSEN_PORT = "chosen_port";
+/** Holds the secrets that a server has generated while it had no terminal. No bucket can have this name. */
+export const GENERATED_SECRETS = "generated_secrets";
 
 /** A directory with this file belongs to a machine of a cluster with several directories (machines/machine-record.ts). */
 export const MACHINE_FILE = "machine.json";

@@ -1,0 +1,38 @@
+import { expect, test } from "bun:test";
+import { readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { secretsFileFor, writeSecrets } from "../../src/cli/serve/secrets-file.ts";
+import { temporaryDirs } from "../support/temporary-dirs.ts";
+
+const temporaryDir = temporaryDirs();
+
+function withSettingsIn<Result>(directory: string, work: () => Result): Result {
+  const before = process.env.XDG_CONFIG_HOME;
+  process.env.XDG_CONFIG_HOME = directory;
+  try {
+    return work();
+  } finally {
+    if (before === undefined) delete process.env.XDG_CONFIG_HOME;
+    else process.env.XDG_CONFIG_HOME = before;
+  }
+}
+
+test("secrets go to a private file in the data directory, unless --secrets-file names another", () => {
+  const data = temporaryDir();
+  const file = secretsFileFor(undefined, data, false);
+  writeSecrets(file, { secretKey: "abc" });
+  expect([dirname(file), statSync(file).mode & 0o777]).toEqual([data, 0o600]);
+  expect(readFileSync(file, "utf8")).toBe("QDFS_S3_SECRET_KEY=abc\n");
+  expect(secretsFileFor("/elsewhere", data, false)).toBe("/elsewhere");
+});
+
+test("the secrets of an encrypted store stay off its disk, also if the user has no other home directory", () => {
+  const [data, home] = [temporaryDir(), temporaryDir()];
+  expect(dirname(withSettingsIn(home, () => secretsFileFor(undefined, data, true)))).toBe(join(home, "qdfs"));
+  writeFileSync(join(home, "file"), "");
+  for (const unusable of [data, join(home, "file")]) {
+    const file = withSettingsIn(unusable, () => secretsFileFor(undefined, data, true));
+    expect([file.startsWith(unusable), statSync(dirname(file)).mode & 0o777]).toEqual([false, 0o700]);
+    rmSync(dirname(file), { recursive: true });
+  }
+});
