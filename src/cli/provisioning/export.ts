@@ -10,7 +10,6 @@ import { isViewName } from "../../frontends/buckets/view-name.ts";
 import { readUsers } from "../../frontends/iam/users/administration.ts";
 import { ROOT_USER } from "../../frontends/iam/users/changes.ts";
 import { expiredAmong } from "../../frontends/iam/users/model.ts";
-import { hasEarlierReading } from "../../frontends/iam/users/reviewed-policies.ts";
 import { CORS, corsXmlOf } from "../../frontends/s3/gateway/cors.ts";
 import { LIFECYCLE, xmlOf } from "../../frontends/s3/gateway/lifecycle.ts";
 import { NOTIFICATION, notificationXmlOf } from "../../frontends/s3/gateway/notification-rules.ts";
@@ -72,10 +71,8 @@ export async function exportStore(client: Client, runtime: Runtime): Promise<Pro
       } as Entry);
     } else if (entry.kind !== "service-accounts" || !expired.has(entry.name)) entries.push(entry);
   }
-  for (const name of [...users.policies.keys()].filter((one) => hasEarlierReading(users, one)))
-    warnings.push(
-      `the policy ${name} uses claims and comes from release 0.5.0. Review it, because this file can make it grant more in another store`,
-    );
+  for (const { name } of [...users.policies.values()].filter(({ needsReview }) => needsReview))
+    warnings.push(`the policy ${name} uses claims and needs a review, because this file can make it grant more in another store`);
 
   const variables = new Set<string>();
   const tableOf = (entry: Entry): [string, unknown][] =>

@@ -4,8 +4,8 @@ import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { BucketError } from "../../core/bucket-settings/bucket-error.ts";
 import type { ClaimSource } from "./policy/claims.ts";
 import type { Caller } from "./policy/decide.ts";
-import { withClaimsOfBothReadings } from "./policy/earlier-reading.ts";
 import { needsExistingTags, type Statement } from "./policy/parse.ts";
+import { withUsualClaimsOnly } from "./policy/unreviewed.ts";
 import { parseUserPolicy, withClaims } from "./policy/user-dialect.ts";
 import type { AttachedPolicy, UserRights } from "./policy/user-rights.ts";
 import {
@@ -18,7 +18,6 @@ import {
   type Users,
 } from "./users/model.ts";
 import { policyNamed } from "./users/named-policies.ts";
-import { hasEarlierReading } from "./users/reviewed-policies.ts";
 
 /**
  * A user, or one of its service accounts. `name` and `accessKey` are both the name of the user, because bucket policies count a
@@ -89,8 +88,8 @@ export class UserDirectory {
     const policies = subject.policies.filter((policy) => policyNamed(this.users, policy) !== undefined);
     const bound = (policy: string, holder: string, isKept: (statement: Statement) => boolean): AttachedPolicy => {
       const { title, statements } = this.#policy(policy, holder, provider.isFromMinio);
-      const bind = hasEarlierReading(this.users, policy) ? withClaimsOfBothReadings : withClaims;
-      return { title, statements: bind(statements.filter(isKept), claims) };
+      const seen = this.users.policies.get(policy)?.needsReview ? withUsualClaimsOnly(claims) : claims;
+      return { title, statements: withClaims(statements.filter(isKept), seen) };
     };
     const denying = doubtful.flatMap(({ name: policy, why }) => {
       const { title, statements } = bound(policy, `the provider ${provider.name}`, ({ effect }) => effect === "Deny");

@@ -146,7 +146,7 @@ export async function readUsers(source: UsersSource, onObstacle: OnObstacle): Pr
   // A token that names a left-out policy would escape its Deny, or get the built-in policy that it has replaced.
   const standIns = policyNames
     .filter((name) => !hasSamePolicy(kept, converted.users.policies.get(name)))
-    .map((name) => [name, { name, text: LEFT_OUT_POLICY, createdAtMs: nowMs, updatedAtMs: nowMs }] as const);
+    .map((name) => [name, { name, text: LEFT_OUT_POLICY, needsReview: false, createdAtMs: nowMs, updatedAtMs: nowMs }] as const);
   return mergeUsers(kept, { ...NO_USERS, policies: new Map(standIns) }, context).users;
 }
 

@@ -248,7 +248,7 @@ test("a bucket that existed does not become strict, and one that is created agai
   expect(await store.apply(again, { dryRun: true })).toBe("");
 });
 
-test("the export warns of a policy of release 0.5.0 that uses claims", async () => {
+test("the export warns of an old policy that uses claims", async () => {
   await using store = await startProvisioned();
   const allow = rule("Allow", "abc/*", has("realm_access.roles", "staff"));
   const change = inOrder(stored("new", allow), storedEarlier("old", allow));

@@ -71,7 +71,7 @@ test("storing and importing ten times the policies with claims takes at most fif
   const [few, many] = [20, 200].map((length) =>
     mapSteps(() => {
       const stored = changes.inBatch(Array.from({ length }, (_, n) => changes.putPolicy(`p${n}`, text)))(NO_USERS, CONTEXT);
-      expect(mergeUsers(NO_USERS, stored, CONTEXT).users.reviewedPolicies.size).toBe(length);
+      expect(mergeUsers(NO_USERS, stored, CONTEXT).users.policies.size).toBe(length);
     }),
   );
   expect(many / few).toBeLessThan(15);

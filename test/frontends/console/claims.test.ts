@@ -113,7 +113,7 @@ test("a session that is too large for a cookie is refused with a summary", async
   ]);
 });
 
-test("an Allow of release 0.5.0 gains nothing from a scope that this release did not ask for, until it is stored again", async () => {
+test("an Allow of an old policy gains nothing from a further scope, until it is stored again", async () => {
   const [allow, deny] = [
     rule("Allow", "files/*", has("groups", "admins")),
     rule("Deny", "files/secret", has("groups", "guests")),
@@ -121,10 +121,7 @@ test("an Allow of release 0.5.0 gains nothing from a scope that this release did
   const admin = () => read(signIn("old", { groups: ["admins"] }));
   await served.changeUsers(storedEarlier("old", allow));
   expect([await scopesOf("old"), await scopesOf("terse-old")]).toEqual(["openid profile email", "openid"]);
-  // This provider sends the claim without the scope, so the Allow has matched before.
-  expect(await admin()).toBe("ok");
-  await served.changeUsers(storedEarlier("old", allow, deny));
-  expect([await scopesOf("old"), await admin()]).toEqual(["openid profile email groups", expect.stringContaining("You may not")]);
+  expect(await admin()).toContain("You may not");
   await served.changeUsers(stored("old", allow, deny));
   expect(await admin()).toBe("ok");
 });

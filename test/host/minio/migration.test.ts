@@ -503,7 +503,7 @@ test("policies with claims are kept, and a stored OpenID provider is an obstacle
       inventory: join(newDir(), "inventory"),
     }).survey();
     expect([...users.policies.keys()]).toEqual(["homes"]);
-    expect([...users.reviewedPolicies.keys()]).toEqual(["homes"]);
+    expect(users.policies.get("homes").needsReview).toBe(false);
     expect(warnings).toEqual([expect.stringMatching(/session with the policy "homes".*s3:DeleteObjectVersion/)]);
     return obstacles.join();
   };

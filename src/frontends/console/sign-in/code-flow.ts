@@ -32,8 +32,7 @@ const Flow = v.object({
   state: v.string(),
   nonce: v.string(),
   verifier: v.string(),
-  /** A sign-in that release 0.5.0 began lacks this. */
-  scopes: v.optional(v.array(v.string())),
+  scopes: v.array(v.string()),
 });
 type Flow = v.InferOutput<typeof Flow>;
 
@@ -112,7 +111,7 @@ export class CodeFlow {
       );
     const { config } = provider;
     const basic = basicScopes(config, offered);
-    const [code, asked] = [answer.get("code"), flow.scopes ?? basic];
+    const [code, asked] = [answer.get("code"), flow.scopes];
     if (!code) {
       const isAboutScope = answer.get("error") === "invalid_scope";
       if (isAboutScope && asked.some((scope) => !basic.includes(scope)))
@@ -132,7 +131,7 @@ export class CodeFlow {
     if (![claims.aud].flat().includes(config.clientId))
       throw invalidToken(`The ID token's audience must include ${quoteUntrusted(config.clientId)}.`, claims);
     takeBack();
-    const scopes = scopesOfSignIn(config, offered, asked, granted);
+    const scopes = scopesOfSignIn(offered, asked, granted);
     const untilMs = signingTimeMs(this.#runtime.clock) + CONSOLE_SESSION_MS;
     const signIn = await this.#sso.begin(provider, claims, { untilMs, scopes }, arrival);
     this.#sso.source.noteSignIn?.(signIn, claims);

@@ -1,6 +1,6 @@
 /** What a session keeps of its token's claims, and which claims are unknown to it. Pure. */
 import * as v from "valibot";
-import { claimsAt, isBelow, mayBePath, valuesIn } from "../policy/claim-paths.ts";
+import { claimsAt, isBelow, valuesIn } from "../policy/claim-paths.ts";
 import { type ClaimSource, isHiddenOnMinio, recordClaims } from "../policy/claims.ts";
 import type { TokenClaims } from "./config.ts";
 import { isTrue, unverifiedClaims } from "./email.ts";
@@ -9,14 +9,9 @@ const Names = v.array(v.string());
 const Values = v.array(v.tuple([v.string(), v.pipe(Names, v.readonly())]));
 
 export const SessionClaims = v.object({
-  /** Release 0.5.0 reads only this list, and takes every other claim for unknown. */
   claims: Values,
   hiddenOnMinio: v.optional(Names),
-  /** The values of the claims that release 0.5.0 could not read. Its sessions lack this field. */
-  nested: v.optional(Values),
   /** See ClaimSource. */
-  unseenEarlier: v.optional(Names),
-  objects: v.optional(Names),
   opaque: v.optional(Names),
   /** The claims that the provider has withheld or does not vouch for, each with the cause. */
   withheld: v.optional(v.array(v.tuple([v.string(), v.picklist(["token", "scope", "address"])]))),
@@ -40,8 +35,6 @@ const lowerCase = (name: string): string => name.toLowerCase();
 export interface Scopes {
   /** The scopes that the provider offers, and that the console did not ask for or did not get. */
   readonly lacking: readonly string[];
-  /** The scopes that the console asked for, and that release 0.5.0 would not have asked for. */
-  readonly added: readonly string[];
 }
 
 /** Those of the claims at `paths` whose true values the token does not show. */
@@ -71,26 +64,13 @@ export function sessionClaims(
   used: readonly string[],
   withheld: WithheldClaims,
   isFromMinio: boolean,
-  scopes: Scopes | undefined,
 ): SessionClaims {
   const shown = used.filter((name) => whyWithheld(withheld, name) === undefined);
   const recorded = recordClaims(token, shown);
-  const [unseenEarlier, objects, opaque]: [string[], string[], string[]] = [[], [], []];
-  for (const name of shown) {
-    const value = claimsAt(token, name, lowerCase).find((one) => one !== null);
-    if (value === undefined) continue;
-    const isOfAddedScope = scopes?.added.some((scope) => isBelow(name, lowerCase(scope)));
-    if (!recorded.has(name)) opaque.push(name);
-    else if (isOfAddedScope || !Object.keys(token).map(lowerCase).includes(name)) unseenEarlier.push(name);
-    else if ([value].flat().some((one) => typeof one === "object")) objects.push(name);
-  }
-  const isNew = (name: string): boolean => unseenEarlier.includes(name) || objects.includes(name);
+  const opaque = shown.filter((name) => !recorded.has(name) && claimsAt(token, name, lowerCase).some((one) => one !== null));
   return {
-    claims: [...recorded].filter(([name]) => !isNew(name)),
+    claims: [...recorded],
     hiddenOnMinio: isFromMinio ? used.filter((claim) => isHiddenOnMinio(token, claim)) : undefined,
-    nested: [...recorded].filter(([name]) => isNew(name)),
-    ...(unseenEarlier.length > 0 && { unseenEarlier }),
-    ...(objects.length > 0 && { objects }),
     ...(opaque.length > 0 && { opaque }),
     ...(withheld.length > 0 && { withheld }),
   };
@@ -105,20 +85,14 @@ export function withOutcomes(full: SessionClaims, userName: string, bind: (claim
   const isList = (name: string): boolean => (source.get(name)?.length ?? 0) > 1;
   const outcomes = new Map<string, boolean>();
   bind({ ...source, noteOutcome: (question, holdsFor) => outcomes.set(question, holdsFor(userName)) });
-  const [claims = [], nested] = [full.claims, full.nested].map((values) => values?.filter(([name]) => !isList(name)));
-  return { ...full, claims, nested, outcomes: [...outcomes] };
+  return { ...full, claims: full.claims.filter(([name]) => !isList(name)), outcomes: [...outcomes] };
 }
 
-export function claimSourceOf(session: SessionClaims): ClaimSource {
-  const { claims, nested, hiddenOnMinio, unseenEarlier, objects, opaque, withheld, outcomes } = session;
-  // Release 0.5.0 recorded a nested claim as absent.
-  const reliable = claims.filter(([name, values]) => nested !== undefined || values.length > 0 || !mayBePath(name));
-  const [values, known] = [new Map([...reliable, ...(nested ?? [])]), new Map(outcomes)];
+export function claimSourceOf({ claims, hiddenOnMinio, opaque, withheld, outcomes }: SessionClaims): ClaimSource {
+  const [values, known] = [new Map(claims), new Map(outcomes)];
   return {
     get: (name) => values.get(name),
     hiddenOnMinio,
-    unseenEarlier,
-    objects,
     opaque,
     whyUnknown: (name) => whyWithheld(withheld, name) ?? (opaque?.includes(name) ? REASONS.opaque : REASONS.session),
     outcomeOf: (_, question) => known.get(question),

@@ -8,9 +8,8 @@ import type { Users } from "../users/model.ts";
 import { allPolicies } from "../users/named-policies.ts";
 import { SessionClaims } from "./session-claims.ts";
 
-/** Releases before 0.5.0 cannot parse a token with this prefix, so they refuse it. */
 export const SESSION_TOKEN_PREFIX = "oidc-";
-/** The prefix of a compressed token, which release 0.5.0 refuses, too. Encoded JSON never begins with this letter. */
+/** The prefix of a compressed token. Encoded JSON never begins with this letter. */
 const PACKED_PREFIX = `${SESSION_TOKEN_PREFIX}z`;
 const JSON_BYTES_MAX = 64 * 1024;
 const DIGEST_LENGTH = 8;
@@ -35,22 +34,19 @@ const Token = v.object({
   policyDigests: v.optional(v.array(v.string())),
   /** The policies that the token's address would select if it were verified. */
   unverified: v.optional(v.array(v.string())),
-  /** Whether a Deny of a policy outside `policies` applied at the sign-in. Release 0.5.0 would skip it. */
-  hasOtherDenies: v.optional(v.boolean()),
   ...SessionClaims.entries,
   sessionName: v.optional(v.string()),
   policy: v.optional(v.string()),
 });
 
+const AnyToken = v.object({ ...Token.entries, nested: v.optional(Token.entries.claims) });
+
 export type SignIn = Readonly<v.InferOutput<typeof Token>>;
 
 const byDigest = new WeakMap<Users, ReadonlyMap<string, readonly { readonly name: string }[]>>();
 
-/** The result may be too long for its carrier. It has the form of release 0.5.0 wherever that is safe and fits. */
+/** The result may be too long for its carrier. */
 export function tokenOf(signIn: SignIn, carrier: Carrier): string {
-  const json = Buffer.from(JSON.stringify(signIn));
-  const plain = SESSION_TOKEN_PREFIX + json.toString("base64url");
-  if (plain.length <= TOKEN_BYTES_MAX[carrier] && !signIn.hasOtherDenies) return plain;
   const whole = packed(signIn);
   if (whole.length <= TOKEN_BYTES_MAX[carrier]) return whole;
   return packed({ ...signIn, policies: [], policyDigests: signIn.policies.map(digestOf) });
@@ -78,12 +74,18 @@ export function fits(signIn: SignIn, carrier: Carrier): boolean {
   return tokenOf(signIn, carrier).length <= TOKEN_BYTES_MAX[carrier];
 }
 
-/** Undefined: this is not a token. The result has not been verified. */
+/**
+ * Undefined: this is not a token. The result has not been verified. An old token may be uncompressed, and has some of its claims
+ * in `nested`. If it is uncompressed and lacks that field, it may have recorded nested claims as absent, so it is refused.
+ */
 export function signInOf(token: string): SignIn | undefined {
   const isPacked = token.startsWith(PACKED_PREFIX);
   const bytes = Buffer.from(token.slice((isPacked ? PACKED_PREFIX : SESSION_TOKEN_PREFIX).length), "base64url");
   const signIn = parseJson(isPacked ? inflated(bytes) : bytes.toString());
-  return v.is(Token, signIn) ? signIn : undefined;
+  if (!v.is(AnyToken, signIn)) return undefined;
+  const { nested, ...current } = signIn;
+  if (nested === undefined) return isPacked ? current : undefined;
+  return { ...current, claims: [...current.claims, ...nested] };
 }
 
 function inflated(bytes: Uint8Array): string {

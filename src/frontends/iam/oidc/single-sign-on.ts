@@ -15,7 +15,6 @@ import type { Arrival } from "../condition-values.ts";
 import { denialOfSignIn } from "../managing.ts";
 import { type ClaimSource, claimsUsedBy, NO_CLAIMS } from "../policy/claims.ts";
 import { remarkOnDoubt } from "../policy/decide.ts";
-import { mayTakeAway } from "../policy/earlier-reading.ts";
 import { needsExistingTags, type Policy } from "../policy/parse.ts";
 import { parseUserPolicy, withClaims } from "../policy/user-dialect.ts";
 import type { AttachedPolicy } from "../policy/user-rights.ts";
@@ -23,7 +22,6 @@ import { credentialsIn, expiredSession, type Identity, type Session, type Tempor
 import type { KnownUser, UserDirectory } from "../user-directory.ts";
 import { policyNamed } from "../users/named-policies.ts";
 import type { UserRegister } from "../users/register.ts";
-import { hasEarlierReading } from "../users/reviewed-policies.ts";
 import { configuredPolicies, lastRevocation, recordProvider, subjectName } from "../users/sign-ins.ts";
 import { type ProviderConfig, summaryOf } from "./config.ts";
 import { Provider } from "./provider.ts";
@@ -45,8 +43,8 @@ export interface WantedSession extends Pick<SignIn, "untilMs" | "sessionName" | 
 export interface RelevantClaims {
   /** The claims that can decide about the rights of a provider's subjects. */
   readonly claims: readonly string[];
-  /** Whether a policy from release 0.5.0 has an Allow on a claim, which must not begin to grant. */
-  readonly hasEarlierAllow: boolean;
+  /** Whether a policy that needs a review has an Allow on a claim, which must not begin to grant. */
+  readonly hasUnreviewedAllow: boolean;
 }
 
 export interface ProviderIdentity extends Identity {
@@ -137,8 +135,7 @@ export class SingleSignOn {
       untilMs: endOf(config, { atMs, untilMs: wanted.untilMs }),
       policies,
       ...(unverified.length > 0 && { unverified }),
-      ...(granting.length > policies.length && { hasOtherDenies: true }),
-      ...sessionClaims(claims, used, withheldOf(used), config.isFromMinio, scopes),
+      ...sessionClaims(claims, used, withheldOf(used), config.isFromMinio),
     };
     const carrier = scopes === undefined ? "token" : "cookie";
     const signIn = fits(full, carrier)
@@ -276,24 +273,23 @@ function rightsOf(
 
 function relevantClaimsIn(directory: UserDirectory, config: ProviderConfig): RelevantClaims {
   const names = config.policyClaim === undefined ? configuredPolicies(config) : [...directory.users.policies.keys()];
-  const stored = (isEarlier: boolean): readonly AttachedPolicy[] => {
-    const policies = names.filter((name) => hasEarlierReading(directory.users, name) === isEarlier);
+  const stored = (needsReview: boolean): readonly AttachedPolicy[] => {
+    const policies = names.filter((name) => policyNamed(directory.users, name)?.needsReview === needsReview);
     return directory.ofProvider(config, { name: config.name, policies, claims: NO_CLAIMS }).policies.granting;
   };
-  const earlier = stored(true).flatMap(({ statements }) => statements);
-  const restricting = earlier.flatMap((one) => one.usedClaims?.filter((claim) => mayTakeAway(one, claim)) ?? []);
+  const unreviewed = stored(true).flatMap(({ statements }) => statements);
   return {
-    claims: [...selectingClaims(config), ...claimsUsedBy(stored(false)), ...restricting],
-    hasEarlierAllow: earlier.some(({ effect, usedClaims }) => effect === "Allow" && usedClaims !== undefined),
+    claims: [...selectingClaims(config), ...claimsUsedBy(stored(false))],
+    hasUnreviewedAllow: unreviewed.some(({ effect, usedClaims }) => effect === "Allow" && usedClaims !== undefined),
   };
 }
 
 function fittingToken(signIn: SignIn, carrier: Carrier): string {
   const token = tokenOf(signIn, carrier);
   if (token.length <= TOKEN_BYTES_MAX[carrier]) return token;
-  const { policies, claims, nested = [] } = signIn;
+  const { policies, claims } = signIn;
   const size = `The session's ${carrier} would have ${token.length} bytes, and the limit is ${TOKEN_BYTES_MAX[carrier]}.`;
-  const names = quoteUntrusted([...claims, ...nested].map(([name]) => name));
+  const names = quoteUntrusted(claims.map(([name]) => name));
   const content = `It holds the names of its policies (${policies.length}) and the claims that they use, ${names}.`;
   throw new S3Error("AccessDenied", `${size} ${content} Have the provider send fewer or shorter values.`);
 }

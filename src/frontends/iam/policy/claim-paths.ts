@@ -27,11 +27,6 @@ export function isBelow(path: string, claim: string): boolean {
   return path === claim || path.startsWith(`${claim}.`);
 }
 
-/** Whether the name may be a path. The dots in the host of a URL, with which some providers begin their claims, do not count. */
-export function mayBePath(name: string): boolean {
-  return name.replace(/^https?:\/\/[^/]*\//, "").includes(".");
-}
-
 /**
  * The values of a claim, as texts. An object that maps names to objects, as Zitadel's roles do, stands for these names. Any other
  * object has no value that could be compared, and yields undefined.

@@ -16,9 +16,6 @@ export interface ClaimSource {
   get(name: string): readonly string[] | "any" | undefined;
   /** The claims that MinIO takes for absent. They must give no right that their absence would not give. */
   readonly hiddenOnMinio?: readonly string[] | undefined;
-  /** The claims that release 0.5.0 took for absent, and the objects, which it took for unknown. See earlier-reading.ts. */
-  readonly unseenEarlier?: readonly string[] | undefined;
-  readonly objects?: readonly string[] | undefined;
   /** The claims that are present, but have no values that could be compared. Only the operator Null can decide about them. */
   readonly opaque?: readonly string[] | undefined;
   /** Why `get` has no result for this claim, as a clause for a refusal. */

@@ -1,6 +1,6 @@
 /**
  * Handles the parts of a policy that can be read in two ways: as written, and as MinIO or the author understands them. The second
- * reading counts only where it takes a right away, so that no stored policy grants more than it did in an earlier release.
+ * reading counts only where it takes a right away, so that a policy grants only what both readings grant.
  * warnings.ts reports these places. Pure.
  */
 import { uriEncoded } from "../../../core/base/uri.ts";

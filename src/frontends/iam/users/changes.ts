@@ -20,7 +20,6 @@ import {
   type Users,
 } from "./model.ts";
 import { BUILT_IN_POLICIES, checkPolicy, isSamePolicy, policyNamed } from "./named-policies.ts";
-import { hasEarlierReading, withReview } from "./reviewed-policies.ts";
 import { UsersError } from "./users-error.ts";
 
 export interface ChangeContext {
@@ -190,15 +189,15 @@ export function removeGroup(name: string): Change {
   };
 }
 
-/** Creates or replaces a named policy. It may take the place of a built-in one. From now on, it sees nested claims. */
+/** Creates or replaces a named policy. It may take the place of a built-in one. That counts as its review. */
 export function putPolicy(name: string, text: string): Change {
   return (before, { nowMs }) => {
     checkedName("policy", name);
     checkPolicy(text);
     const old = before.policies.get(name);
-    if (old?.text === text && !hasEarlierReading(before, name)) return before;
-    const policy = { ...old, name, text, createdAtMs: old?.createdAtMs ?? nowMs, updatedAtMs: nowMs };
-    return withReview({ ...before, policies: withEntry(before.policies, name, policy, "policies") }, name, true);
+    if (old?.text === text && !old.needsReview) return before;
+    const policy = { ...old, name, text, needsReview: false, createdAtMs: old?.createdAtMs ?? nowMs, updatedAtMs: nowMs };
+    return { ...before, policies: withEntry(before.policies, name, policy, "policies") };
   };
 }
 
@@ -213,7 +212,7 @@ export function removePolicy(name: string): Change {
       const holders = [...users, ...groups.map((group) => `the group ${group}`)];
       refuse("PolicyInUse", `the policy ${name} is still attached to ${someOf(holders)}`);
     }
-    return withReview({ ...before, policies: replaceEntry(before.policies, name, undefined) }, name, false);
+    return { ...before, policies: replaceEntry(before.policies, name, undefined) };
   };
 }
 

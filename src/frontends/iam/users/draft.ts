@@ -2,9 +2,9 @@
  * A change of the users copies the map that it changes, so thousands of changes in a row would take quadratic time. A draft is a
  * private copy of the users, whose maps are changed in place instead.
  */
-import type { Group, KeyLock, NamedPolicy, ReviewedPolicy, ServiceAccount, User, Users } from "./model.ts";
+import type { Group, KeyLock, NamedPolicy, ServiceAccount, User, Users } from "./model.ts";
 
-export type UsersEntry = User | Group | NamedPolicy | ServiceAccount | ReviewedPolicy;
+export type UsersEntry = User | Group | NamedPolicy | ServiceAccount;
 
 /** For each list of locks that belongs to a draft: the list itself, and its locks by access key. */
 const draftLocks = new WeakMap<readonly KeyLock[], { readonly list: KeyLock[]; readonly index: Map<string, KeyLock> }>();
@@ -43,7 +43,6 @@ export function withDraft(before: Users, edit: (draft: Users) => Users): Users {
     groups: new DraftMap(before.groups),
     policies: new DraftMap(before.policies),
     serviceAccounts: new DraftMap(before.serviceAccounts),
-    reviewedPolicies: new DraftMap(before.reviewedPolicies ?? new Map<string, ReviewedPolicy>()),
   };
   const keyLocks = [...(before.keyLocks ?? [])];
   draftLocks.set(keyLocks, { list: keyLocks, index: new Map(keyLocks.map((lock) => [lock.accessKey, lock])) });
@@ -57,7 +56,6 @@ export function withDraft(before: Users, edit: (draft: Users) => Users): Users {
     groups: new Map(after.groups),
     policies: new Map(after.policies),
     serviceAccounts: new Map(after.serviceAccounts),
-    reviewedPolicies: after.reviewedPolicies?.size ? new Map(after.reviewedPolicies) : undefined,
   };
 }
 

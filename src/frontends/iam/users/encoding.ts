@@ -14,7 +14,7 @@ import type { Random } from "../../../core/ports.ts";
 import type { AccessKey } from "../keys/open-keys.ts";
 import { unknownSecret } from "./changes.ts";
 import { KEY_LIMITS, type Users } from "./model.ts";
-import { listReviews, reviewsByName } from "./reviewed-policies.ts";
+import { decodePolicies } from "./stored-policies.ts";
 import { UsersError } from "./users-error.ts";
 
 export interface DecodedUsers {
@@ -40,7 +40,7 @@ const Credential = { isEnabled: v.boolean(), needsSecret: v.optional(v.boolean()
 export const ENTRIES = {
   user: { name: v.string(), id: v.string(), sessionEpoch: Count, policies: Names, ...Credential },
   group: { name: v.string(), isEnabled: v.boolean(), members: Names, policies: Names, updatedAtMs: Time },
-  policy: { name: v.string(), text: v.string(), ...Times },
+  policy: { name: v.string(), text: v.string(), needsReview: v.optional(v.boolean()), ...Times },
   serviceAccount: {
     accessKey: v.string(),
     user: v.string(),
@@ -95,7 +95,6 @@ export function encodeUsers(all: Users, account: AccessKey | undefined, random: 
     users: users.map(({ secretKey, ...user }) => user),
     groups: [...all.groups.values()],
     policies: [...all.policies.values()],
-    reviewedPolicies: listReviews(all),
     serviceAccounts: serviceAccounts.map(({ secretKey, ...serviceAccount }) => serviceAccount),
   });
   const secrets = JSON.stringify({ hash: hashOf(listed), secrets: [...users, ...serviceAccounts].map((one) => one.secretKey) });
@@ -114,7 +113,7 @@ export function encodeUsers(all: Users, account: AccessKey | undefined, random: 
 /** @throws QdfsError CORRUPT */
 export function decodeUsers(bytes: Uint8Array, account: AccessKey | undefined, random: Random): DecodedUsers {
   const [first = "", second = ""] = inflated(bytes).split("\n");
-  const listed = parsed(Listed, first);
+  const { reviewedPolicies, ...listed } = parsed(Listed, first);
   const { origin, found } = secretsIn(second, account);
   const count = listed.users.length + listed.serviceAccounts.length;
   if (found !== undefined && (found.hash !== hashOf(first) || found.secrets.length !== count)) throw corrupt();
@@ -126,8 +125,7 @@ export function decodeUsers(bytes: Uint8Array, account: AccessKey | undefined, r
     ...listed,
     users: new Map(listed.users.map((user, at) => [user.name, { ...user, ...secretAt(at) }])),
     groups: new Map(listed.groups.map((group) => [group.name, group])),
-    policies: new Map(listed.policies.map((policy) => [policy.name, policy])),
-    reviewedPolicies: reviewsByName(listed.reviewedPolicies),
+    policies: new Map(decodePolicies({ ...listed, reviewedPolicies }).map((policy) => [policy.name, policy])),
     serviceAccounts: new Map(
       listed.serviceAccounts.map((one, at) => [one.accessKey, { ...one, ...secretAt(listed.users.length + at) }]),
     ),

@@ -7,7 +7,7 @@ import { USERS_TEXT_BYTES_MAX } from "../../../core/limits.ts";
 import { ENTRIES } from "./encoding.ts";
 import { type ConvertedUsers, fromMinio, MINIO_RECORDS, type MinioRecords } from "./minio-records.ts";
 import type { Users } from "./model.ts";
-import { listReviews, reviewsByName } from "./reviewed-policies.ts";
+import { decodePolicies } from "./stored-policies.ts";
 
 const FORMAT = "qdfs-users-1";
 const NO_EXPIRY =
@@ -36,7 +36,6 @@ export function exportFile(all: Users): Uint8Array {
     policies: [...policies.values()],
     serviceAccounts: [...serviceAccounts.values()].map(withoutUnknownSecret),
     keyLocks,
-    reviewedPolicies: listReviews(all),
   };
   return Buffer.from(`${JSON.stringify(file, undefined, 1)}\n`);
 }
@@ -59,10 +58,9 @@ export function parseExportFile(bytes: Uint8Array, rootUser: string | undefined,
     serial: 0,
     users: byName(file.users, ({ name }) => name),
     groups: byName(file.groups, ({ name }) => name),
-    policies: byName(file.policies, ({ name }) => name),
+    policies: byName(decodePolicies(file), ({ name }) => name),
     serviceAccounts: byName(file.serviceAccounts, ({ accessKey }) => accessKey),
     keyLocks: file.keyLocks,
-    reviewedPolicies: reviewsByName(file.reviewedPolicies),
   };
   return { users, leftOut: [] };
 }

@@ -4,7 +4,6 @@ import type { UserListing } from "../../../client/user-types.ts";
 import { membershipsOf, type Users } from "./model.ts";
 import { allPolicies } from "./named-policies.ts";
 import { userPolicyWarnings } from "./policy-warnings.ts";
-import { hasEarlierReading } from "./reviewed-policies.ts";
 
 export function listingOf(all: Users): UserListing {
   const memberships = membershipsOf(all);
@@ -15,11 +14,11 @@ export function listingOf(all: Users): UserListing {
     groups: sorted(all.groups).map(({ name, isEnabled, members, policies, updatedAtMs }) => {
       return { name, isEnabled, members, policies, updatedAtMs };
     }),
-    policies: allPolicies(all).map(({ name, text, updatedAtMs }) => ({
+    policies: allPolicies(all).map(({ name, text, needsReview, updatedAtMs }) => ({
       name,
       text,
       isBuiltIn: !all.policies.has(name),
-      ...warningsOf(text, hasEarlierReading(all, name)),
+      ...warningsOf(text, needsReview),
       updatedAtMs,
     })),
     serviceAccounts: sorted(all.serviceAccounts).map((account) => {
@@ -40,8 +39,8 @@ export function listingOf(all: Users): UserListing {
   };
 }
 
-function warningsOf(text: string | undefined, isEarlier = false): { readonly warnings?: readonly string[] } {
-  const warnings = text === undefined ? [] : userPolicyWarnings("the policy", text, false, isEarlier);
+function warningsOf(text: string | undefined, needsReview = false): { readonly warnings?: readonly string[] } {
+  const warnings = text === undefined ? [] : userPolicyWarnings("the policy", text, false, needsReview);
   return warnings.length === 0 ? {} : { warnings };
 }
 

@@ -19,7 +19,6 @@ import {
   type Users,
 } from "./model.ts";
 import { BUILT_IN_POLICIES, checkPolicy, isSamePolicy, policyNamed } from "./named-policies.ts";
-import { hasEarlierReading, withReviews } from "./reviewed-policies.ts";
 import { UsersError } from "./users-error.ts";
 
 export interface MergedUsers extends UserImportResult {
@@ -75,9 +74,7 @@ class Merge {
       policies: count("policies"),
       serviceAccounts: count("serviceAccounts"),
     };
-    const newPolicies = [...result.policies.keys()].filter((name) => !target.policies.has(name));
-    const merged = withReviews(result, newPolicies, (name) => !hasEarlierReading(source, name));
-    return { users: Object.values(added).some(Boolean) ? merged : target, added, leftOut: this.#leftOut };
+    return { users: Object.values(added).some(Boolean) ? result : target, added, leftOut: this.#leftOut };
   }
 
   /** Returns the names of the entries that the result has, whether they are new or not. */

@@ -5,7 +5,6 @@ import { ROOT_USER } from "./changes.ts";
 import { locksFor } from "./key-locks.ts";
 import { type Group, MINIO_ID_PREFIX, type NamedPolicy, type ServiceAccount, type User, type Users } from "./model.ts";
 import { BUILT_IN_POLICIES } from "./named-policies.ts";
-import { withReviews } from "./reviewed-policies.ts";
 
 const Status = v.optional(v.string(), "");
 const Mapping = v.object({ policy: v.nullish(v.string(), "") });
@@ -61,7 +60,8 @@ export function fromMinio(
 ): ConvertedUsers {
   const times = { createdAtMs: nowMs, updatedAtMs: nowMs };
   const policies = new Map<string, NamedPolicy>();
-  for (const [name, document] of records.policies) policies.set(name, { name, text: policyText(document), ...times });
+  for (const [name, document] of records.policies)
+    policies.set(name, { name, text: policyText(document), needsReview: false, ...times });
   // MinIO keeps the names of deleted policies in its mappings. They grant nothing there, and must not find a namesake here.
   const attached = (mapping: { readonly policy: string } | undefined): string[] => {
     const names = new Set(mapping?.policy.split(",").map((name) => name.trim()));
@@ -114,8 +114,7 @@ export function fromMinio(
   // MinIO does not record who has set a limit, and lets only administrators change one.
   const keyLocks = locksFor(serviceAccounts.values());
   const converted: Users = { serial: 0, users, groups, policies, serviceAccounts, keyLocks };
-  // Their conditions on claims have been in force on MinIO, unlike some of release 0.5.0.
-  return { users: withReviews(converted, [...policies.keys()], () => true), leftOut };
+  return { users: converted, leftOut };
 }
 
 /** Restores a policy as its author wrote it. MinIO stores an empty `Action` beside `NotAction`, and the resource `*` as `**`. */

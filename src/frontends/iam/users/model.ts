@@ -31,6 +31,8 @@ export interface NamedPolicy {
   readonly name: string;
   /** The policy document, as JSON. */
   readonly text: string;
+  /** The policy sees only the usual claims until it is stored again (policy/unreviewed.ts). */
+  readonly needsReview: boolean;
   /** Both times are 0 for a built-in policy. */
   readonly createdAtMs: number;
   readonly updatedAtMs: number;
@@ -110,8 +112,6 @@ export interface OidcState {
   readonly recordings?: number | undefined;
 }
 
-export type ReviewedPolicy = Readonly<Record<"name" | "digest", string>>;
-
 export interface Users {
   /** Rises with each stored change, so that a gateway notices an outdated copy. It is 0 if nothing is stored. */
   readonly serial: number;
@@ -123,8 +123,6 @@ export interface Users {
   readonly serviceAccounts: ReadonlyMap<string, ServiceAccount>;
   /** At most one for each access key, oldest first. */
   readonly keyLocks?: readonly KeyLock[] | undefined;
-  /** By name. See reviewed-policies.ts. */
-  readonly reviewedPolicies?: ReadonlyMap<string, ReviewedPolicy> | undefined;
   /** Undefined until a gateway has a provider. */
   readonly oidc?: OidcState | undefined;
 }
@@ -137,7 +135,7 @@ export const NO_USERS: Users = {
   serviceAccounts: new Map(),
 };
 
-/** The ID of a user from MinIO begins with this text. A field of its own would make earlier releases refuse exported users. */
+/** The ID of a user from MinIO begins with this text. */
 export const MINIO_ID_PREFIX = "minio-";
 
 export function isFromMinio({ id }: User): boolean {

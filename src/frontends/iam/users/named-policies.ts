@@ -7,7 +7,7 @@ import { UsersError } from "./users-error.ts";
 
 function builtIn(name: string, ...statements: readonly object[]): [string, NamedPolicy] {
   const text = JSON.stringify({ Version: "2012-10-17", Statement: statements });
-  return [name, { name, text, createdAtMs: 0, updatedAtMs: 0 }];
+  return [name, { name, text, needsReview: false, createdAtMs: 0, updatedAtMs: 0 }];
 }
 
 function allowEverywhere(...actions: readonly string[]): object {

@@ -2,11 +2,10 @@
 
 import { groupBy } from "../../../core/base/group-by.ts";
 import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
-import { earlierReadingWarnings } from "../policy/earlier-reading.ts";
+import { reviewWarnings } from "../policy/unreviewed.ts";
 import { parseUserPolicy } from "../policy/user-dialect.ts";
 import { policyWarnings } from "../policy/warnings.ts";
 import { isFromMinio, NO_USERS, type Users } from "./model.ts";
-import { hasEarlierReading } from "./reviewed-policies.ts";
 
 /** The warnings about the policies in `all` that `before` does not have. Each names the users that the policy applies to. */
 export function usersPolicyWarnings(all: Users, before: Users = NO_USERS): readonly string[] {
@@ -21,14 +20,9 @@ export function usersPolicyChecks(all: Users, before: Users = NO_USERS): readonl
   };
   const changed = [...all.policies.values()].filter(({ name, text }) => text !== before.policies.get(name)?.text);
   const usersWith = indexByPolicy(changed.length === 0 ? NO_USERS : all);
-  const named = changed.map(({ name, text }) => () => {
+  const named = changed.map(({ name, text, needsReview }) => () => {
     const users = usersWith(name);
-    const warnings = userPolicyWarnings(
-      `the policy ${JSON.stringify(name)}`,
-      text,
-      users.some(isMoved),
-      hasEarlierReading(all, name),
-    );
+    const warnings = userPolicyWarnings(`the policy ${JSON.stringify(name)}`, text, users.some(isMoved), needsReview);
     if (warnings.length === 0 || users.length === 0) return warnings;
     const affected = users.map((user) => JSON.stringify(user)).join(", ");
     return warnings.map((warning) => `${warning}. This affects ${affected}`);
@@ -41,11 +35,11 @@ export function usersPolicyChecks(all: Users, before: Users = NO_USERS): readonl
   return [...named, ...ofKeys];
 }
 
-/** `title`: as for policyWarnings. `isEarlier`: see `hasEarlierReading`. */
-export function userPolicyWarnings(title: string, text: string, isOfMovedUser = false, isEarlier = false): readonly string[] {
+/** `title`: as for policyWarnings. */
+export function userPolicyWarnings(title: string, text: string, isOfMovedUser = false, needsReview = false): readonly string[] {
   try {
     const policy = parseUserPolicy(text, isOfMovedUser);
-    return [...(isEarlier ? earlierReadingWarnings(title, policy) : []), ...policyWarnings(title, policy)];
+    return [...(needsReview ? reviewWarnings(title, policy) : []), ...policyWarnings(title, policy)];
   } catch (error) {
     if (!(error instanceof BucketError)) throw error;
     return [`${title} cannot be enforced: ${error.message}`];

@@ -227,49 +227,59 @@ const EARLIER = [
 ];
 
 test.each(EARLIER)(
-  "%s from release 0.5.0 grants nothing new, with a warning, until it is stored again",
+  "%s in an old policy grants nothing new, with a warning, until it is stored again",
   async (_, rules, claims) => {
     const warnings = (users) => usersPolicyWarnings(users).filter((one) => one.includes('"p"') && one.includes("store it again"));
-    const imported = (users, target = NO_USERS) => {
+    const imported = (users) => {
       const context = { nowMs: 1, random: realRuntime("quiet").random, isS3Key: () => false };
-      return mergeUsers(target, parseExportFile(exportFile(users), undefined, 0).users, context).users;
+      return mergeUsers(NO_USERS, parseExportFile(exportFile(users), undefined, 0).users, context).users;
     };
-    // The old release replaces a policy that this one has stored.
-    await world.changeUsers(stored("p", rule("Allow", "other/*", has("a", "b"))));
-    const { after: earlier } = await world.changeUsers(storedEarlier("p", ...rules), stored("namesake", ...rules));
+    await world.changeUsers(storedEarlier("p", ...rules), stored("namesake", ...rules));
     const session = await assume(claims);
     expect(await reads(session)).toEqual([false]);
+    const { before: earlier, after } = await world.changeUsers(stored("p", ...rules), removePolicy("namesake"));
     expect([warnings(earlier).length, warnings(imported(earlier)).length]).toEqual([1, 1]);
-    const { after } = await world.changeUsers(stored("p", ...rules), removePolicy("namesake"));
     expect(await reads(session)).toEqual([true]);
     expect([warnings(after), warnings(imported(after))]).toEqual([[], []]);
-    // The old release removes the policy, but not the note that it was reviewed.
-    expect(warnings(imported(earlier, { ...NO_USERS, reviewedPolicies: after.reviewedPolicies }))).toHaveLength(1);
   },
 );
 
-test("a Deny on a path from release 0.5.0 begins to apply, to those who meet all its conditions", async () => {
-  const Condition = { ...has("realm_access.roles", "contractor"), ...lacks("realm_access.roles", "trusted") };
-  const { after } = await world.changeUsers(storedEarlier("p", ALL, rule("Deny", "files/secret", Condition)));
-  const roles = [["staff"], ["contractor"], ["contractor", "trusted"], [...groupIds(400), "contractor"], groupIds(400)];
-  expect(await readsWith(...roles.map((one) => ({ realm_access: { roles: one } })))).toEqual([true, false, true, false, true]);
-  expect(usersPolicyWarnings(after)).toEqual([]);
-});
-
-test("a claim of release 0.5.0's policies that only has dots in its name keeps granting", async () => {
-  for (const name of ["https://example.com/roles", "example.roles"]) {
-    await world.changeUsers(storedEarlier("p", rule("Allow", "files/*", has(name, "staff"))));
-    expect(await readsWith({ [name]: ["staff"] })).toEqual([true]);
+test("an old policy keeps the usual claims, and its Deny on another claim applies to everybody and says why", async () => {
+  const rules = [rule("Allow", "files/*", has("preferred_username", "anna")), rule("Deny", "files/secret", has("groups", "a"))];
+  await world.changeUsers(storedEarlier("p", ...rules));
+  for (const groups of [[], groupIds(600)]) {
+    const session = await assume({ preferred_username: "anna", groups });
+    expect([await read(session, "open"), await read(session)]).toEqual(["ok", expect.stringContaining("stored it again")]);
   }
+  expect(await read(assume({ preferred_username: "bert" }), "open")).not.toBe("ok");
 });
 
-test("a session of release 0.5.0 has not recorded nested claims, and its other missing claims stay absent", async () => {
-  const denies = ["realm_access.roles", "groups"].map((claim) => has(claim, "contractor"));
-  await world.changeUsers(stored("p", ALL, rule("Deny", "files/secret", denies[0]), rule("Deny", "files/extra", denies[1])));
-  const { nested, ...signIn } = signInOf((await assume()).token);
-  const { sessionToken: token, ...key } = await world.callers.sso.credentialsFor(signIn);
-  expect(await read({ ...key, token })).toContain("sign in again");
-  expect(await read({ ...key, token }, "extra")).toBe("ok");
+test("an old policy with claims needs a review unless the old list has the digest of its text", () => {
+  const text = textOf(rule("Allow", "files/*", has("groups", "a")));
+  const digest = new Bun.CryptoHasher("sha256").update(text).digest("hex").slice(0, 32);
+  const texts = {
+    listed: text,
+    replaced: `${text} `,
+    unlisted: text,
+    escaped: text.replace("jwt", "\\u006awt"),
+    plain: textOf(ALL),
+  };
+  const file = {
+    ...JSON.parse(String(exportFile(NO_USERS))),
+    policies: Object.entries(texts).map(([name, text]) => ({ name, text, createdAtMs: 1, updatedAtMs: 1 })),
+    reviewedPolicies: ["listed", "replaced"].map((name) => ({ name, digest })),
+  };
+  const needingReview = ({ policies }) => [...policies.values()].filter((one) => one.needsReview).map(({ name }) => name);
+  const { users } = parseExportFile(Buffer.from(JSON.stringify(file)), undefined, 0);
+  expect(needingReview(users)).toEqual(["replaced", "unlisted", "escaped"]);
+  expect(needingReview(parseExportFile(exportFile(users), undefined, 0).users)).toEqual(needingReview(users));
+});
+
+test("an old token keeps its nested claims, and one that may have recorded them as absent is refused", async () => {
+  const signIn = { ...signInOf((await assume()).token), claims: [["team", ["red"]]] };
+  const old = (more) => signInOf(`oidc-${Buffer.from(JSON.stringify({ ...signIn, ...more })).toString("base64url")}`);
+  expect(old({ nested: [["a.b", ["c"]]] }).claims).toEqual([...signIn.claims, ["a.b", ["c"]]]);
+  expect(old({})).toBeUndefined();
 });
 
 test("a session of somebody with 600 groups keeps the outcomes of conditions, also those of its session policy", async () => {
@@ -392,13 +402,6 @@ test("an empty list does not make a withheld claim known, and 200 names of LDAP 
   const query = { Action: "AssumeRoleWithWebIdentity", WebIdentityToken: await remote.token({ policy: "p", groups }) };
   const { text } = await world.send(undefined, { method: "POST", path: "/", body: String(new URLSearchParams(query)) });
   expect(await reads(sessionIn(text), assume({ ...OVERAGE, groups: [] }))).toEqual([true, false]);
-});
-
-test("the warning about an Allow of release 0.5.0 says whether it can stop applying, and spares the usual claims", () => {
-  const warnings = (Condition) => usersPolicyWarnings(storedEarlier("p", rule("Allow", "files/*", Condition))(NO_USERS));
-  expect(warnings(has("groups", "a"))).toEqual([expect.stringContaining("the Allow does not match")]);
-  expect(warnings(lacks("a.b", "a"))).toEqual([expect.stringContaining("the Allow can stop applying")]);
-  expect(warnings(has("sub", "a"))).toEqual([]);
 });
 
 test("somebody whose groups are withheld is told that the policy of a grant does not exist", async () => {

@@ -12,7 +12,7 @@ export const lacks = (claim, value) => ({ StringNotEquals: { [`jwt:${claim}`]: v
 export const textOf = (...Statement) => JSON.stringify({ Version: "2012-10-17", Statement });
 export const stored = (name, ...statements) => putPolicy(name, textOf(...statements));
 
-/** Stores a policy as release 0.5.0 does, which keeps the fields that it does not know. */
+/** Stores a policy in the old form, which lacks `needsReview`. */
 export const storedEarlier =
   (name, ...statements) =>
   (before) => {
