@@ -9,6 +9,7 @@ import type { MemoryNetwork } from "../../adapters/transport/memory/network.ts";
 import { MemorySessionDialer } from "../../adapters/transport/memory/session.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../core/base/errors.ts";
+import { STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
 import { HeardCounter } from "../../core/register/heard-counter.ts";
 import type { CatalogueStore, MapStore } from "../../core/supernode-ports.ts";
 import type { ClusterMap } from "../../core/wire/generated/messages.ts";
@@ -106,7 +107,12 @@ export function superNodeOn(boot: SuperNodeBoot): SuperNode {
     maps,
     catalogue: catalogueOf(disk.catalogue, proc),
     events: new MemoryEventStore(),
-    dialer: new MemorySessionDialer(network, proc.endpoint, proc, counter, () => ({ clusterId, node: 0, version })),
+    dialer: new MemorySessionDialer(network, proc.endpoint, proc, counter, () => ({
+      clusterId,
+      node: 0,
+      version,
+      storeLevel: STORE_LEVEL,
+    })),
     control: new MemoryControlDialer(network, proc.endpoint, proc),
     counter,
     map,
