@@ -4,7 +4,7 @@
  */
 import type { ConvertFns } from "bun:ffi";
 
-/** `read`, `recvmsg`, `preadv2`, `splice` and `syscall` return 64 bits, but never more than fits into 32. */
+/** `read`, `write`, `recvmsg`, `preadv2`, `splice` and `syscall` return 64 bits, but never more than fits into 32. */
 const SIGNATURES = {
   // Files
   close: { args: ["i32"], returns: "i32" },
@@ -21,6 +21,7 @@ const SIGNATURES = {
   read: { args: ["i32", "ptr", "u64"], returns: "i32" },
   splice: { args: ["i32", "ptr", "i32", "ptr", "u64", "u32"], returns: "i32" },
   umount2: { args: ["ptr", "i32"], returns: "i32" },
+  write: { args: ["i32", "ptr", "u64"], returns: "i32" },
   // Memory
   getpagesize: { args: [], returns: "i32" },
   madvise: { args: ["i64", "u64", "i32"], returns: "i32" },
@@ -36,6 +37,7 @@ const SIGNATURES = {
   recvmsg: { args: ["i32", "ptr", "i32"], returns: "i32" },
   setsockopt: { args: ["i32", "i32", "i32", "ptr", "u32"], returns: "i32" },
   shutdown: { args: ["i32", "i32"], returns: "i32" },
+  socket: { args: ["i32", "i32", "i32"], returns: "i32" },
   socketpair: { args: ["i32", "i32", "i32", "ptr"], returns: "i32" },
   // The process
   __errno_location: { args: [], returns: "ptr" },

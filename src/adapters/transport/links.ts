@@ -15,6 +15,8 @@ import { QdfsError } from "../../core/base/errors.ts";
 import type { Credentials } from "../../core/ports.ts";
 import type { FetchRequest } from "./fetch-options.ts";
 import { fetchFrom } from "./http-requests.ts";
+import { requireOwnListener } from "./owner/owner.ts";
+import { findToken, tokenHeaders } from "./owner/tokens.ts";
 import { findHttpPort } from "./server-hints.ts";
 import type { LinkTls } from "./tcp.ts";
 
@@ -44,11 +46,22 @@ export async function findLink(address: string, signal: AbortSignal, credentials
     if (port?.server !== undefined) return secureLink(port.http, port.server, credentials);
     if (!credentials.allowsOpen?.()) throw notSecure(address);
   }
-  return port && { ...openLink(port.http), clusterId: port.clusterId };
+  if (port === undefined) return undefined;
+  for (const listener of new Set([address, port.http])) requireOwnListener(listener);
+  return openLink(port.http, port.clusterId);
 }
 
-export function openLink(http: string): Link {
-  return { http, origin: `http://${http}`, headers: {} };
+export function openLink(given: string, clusterId?: string): Link {
+  const http = findToken(given)?.address;
+  if (http === undefined) return { http: given, origin: `http://${given}`, headers: {}, clusterId };
+  return {
+    http,
+    origin: `http://${http}`,
+    clusterId,
+    get headers() {
+      return tokenHeaders(http); // each start of the server has another token
+    },
+  };
 }
 
 /** Creates a TLS link to the server whose certificate has the name `certified`. Throws a TLS-like error if invalid or revoked. */

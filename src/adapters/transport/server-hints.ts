@@ -9,6 +9,7 @@ import { unlessAborted } from "../../core/base/concurrency/abort.ts";
 import { HTTP_FAILURE_BYTES_MAX, HTTP_HEAD_BYTES_MAX } from "../../core/limits.ts";
 import { CLUSTER_HEADER } from "./cluster-header.ts";
 import { fetchFrom } from "./http-requests.ts";
+import { expectTokens, OWNER_TOKEN_HEADER } from "./owner/tokens.ts";
 import { connectTcp } from "./tcp.ts";
 
 /** The header in which a server with TLS gives its name, in unencrypted replies. */
@@ -48,6 +49,7 @@ export async function findHttpPort(address: string, signal: AbortSignal): Promis
   }
   if (!answer.startsWith(HTTP)) return undefined;
   if (answer.split(" ")[1] === "415") return { http: address, isPlain: true, isGrpcProxy: true };
+  if (headerIn(answer, OWNER_TOKEN_HEADER) !== undefined) expectTokens();
   const [server, location] = [SERVER_HEADER, "location"].map((name) => headerIn(answer, name));
   // A proxy may redirect to a relative address, such as that of a page for signing in.
   if (location === undefined || !URL.canParse(location)) return { http: address, isPlain: true, server };

@@ -7,12 +7,14 @@ import { Option } from "clipanion";
 import type { FoundingSecrets } from "../../core/access/founding.ts";
 import { routinePause } from "../../core/base/concurrency/rest.ts";
 import { type Exit, QdfsError } from "../../core/base/errors.ts";
-import { formatAddress, parseAddress, parseCount, parseTypedAddress } from "../../core/base/units.ts";
+import { formatAddress, isLoopback, parseAddress, parseCount, parseTypedAddress } from "../../core/base/units.ts";
+import type { Audience } from "../../core/cluster/map/audience.ts";
 import { isWildcard } from "../../core/cluster/map/hosts.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { Launch } from "../../core/wire/generated/messages.ts";
 import type { ReadyLine } from "../../host/supervisor/child-protocol.ts";
 import { accessLogOptions, openedAccessLog } from "../flags/access-log-flags.ts";
+import { allowOtherOption, applyAllowOther } from "../flags/allow-other-flag.ts";
 import { auditOptions } from "../flags/audit-flags.ts";
 import { DEFAULTS, HOST_DEFAULT } from "../flags/defaults.ts";
 import { encryptionOptions } from "../flags/encryption-flags.ts";
@@ -72,6 +74,12 @@ export abstract class ServerCommand extends ServiceCommand {
   readonly advertiseHttp = Option.String("--advertise-http", {
     description: "HOST[:PORT] address at which others reach the HTTP port, for example behind a proxy or NAT",
   });
+  readonly allowOther = allowOtherOption();
+  readonly insecure = Option.Boolean("--insecure", false, {
+    description: "listen beyond loopback without TLS and authentication: everybody who can reach the server has full access",
+  });
+  /** `qdfs server` sets this, because its web console has a port with a sign-in. */
+  readonly programsOnly = Option.Boolean("--programs-only", false, { hidden: true });
 
   readonly memory = memoryOption();
   readonly audit = auditOptions.audit();
@@ -110,6 +118,7 @@ export abstract class ServerCommand extends ServiceCommand {
       storeData,
       storeCommand: this.storeCommand ?? "",
       storeNodes: parseCount(this.storeNodes ?? "0", "--store-nodes", 0, NODES_MAX),
+      isExposed: !isLoopback(this.host),
       helmRelease: process.env.QDFS_HELM_RELEASE ?? "",
     };
   }
@@ -122,6 +131,12 @@ export abstract class ServerCommand extends ServiceCommand {
     const httpPort = this.httpPort === undefined ? httpPortDefault : parseCount(this.httpPort, "--http-port", 0, PORT_MAX);
     validateHost(this.host);
     return { host: this.host, port, httpPort, ...parseAdvertised(this, { port, httpPort }) };
+  }
+
+  /** Who may use this server while its cluster is open. It also applies to the connections that the server makes. */
+  protected async applyAudience(): Promise<Audience> {
+    if (isLoopback(this.host)) await applyAllowOther(this);
+    return { host: this.host, isInsecure: this.insecure, allowsOthers: this.allowOther, isForPrograms: this.programsOnly };
   }
 
   /** The data directory of a start without --data. @throws QdfsError BAD_USAGE */
@@ -159,6 +174,13 @@ export abstract class ServerCommand extends ServiceCommand {
     const names = [advertise, advertiseHttp].flatMap((address) => (address === undefined ? [] : [parseAddress(address).host]));
     this.#page = new ServedPage(runtime, [host, ...names], await openedAccessLog(this));
     return this.#page.answer;
+  }
+
+  /** The link to the web console, if a browser needs a token to get in. */
+  protected async consoleLines(http: string): Promise<readonly string[]> {
+    const { consoleLink } = await import("../../adapters/transport/owner/owner.ts");
+    const link = consoleLink(http, process.stdout.isTTY === true);
+    return this.allowOther || link === `http://${http}` ? [] : [`  to see it in your browser: ${link}`];
   }
 
   /** Reports that the server is ready, and runs it until it is stopped. The output for people also has the line `next`. */

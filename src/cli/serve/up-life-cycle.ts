@@ -239,7 +239,7 @@ class UpLifeCycle {
     if (secretsFile !== undefined && front?.isKeyGenerated) writeSecrets(secretsFile, front.s3);
     await mirror?.start(this.#cluster.address);
     await backup?.start(() => this.#cluster.address);
-    printReady(this.#output, { processes, address: this.#cluster.address, dataDir: this.#dataDir, front }, secretsFile);
+    await printReady(this.#output, { processes, address: this.#cluster.address, dataDir: this.#dataDir, front }, secretsFile);
     this.#founded = undefined;
     await this.#output.flush();
     return { name: "serving", servers };

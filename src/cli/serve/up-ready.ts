@@ -38,14 +38,15 @@ function formatRecoveryKey(recoveryKey: string | undefined): string {
 }
 
 /** Prints how to reach the running cluster. Secrets are left out if they go to --secrets-file. */
-export function printReady(
+export async function printReady(
   output: Output,
   { processes, address, dataDir, front }: Running,
   secretsFile: string | undefined,
-): void {
+): Promise<void> {
+  const { consoleLink } = await import("../../adapters/transport/owner/owner.ts");
   const isShown = secretsFile === undefined;
   const supernode = isShown ? address : addressesIn([address]).join(",");
-  const ownPage = tokenIn([address]) === undefined ? `http://${processes[0]?.http}` : "qdfs console";
+  const ownPage = tokenIn([address]) === undefined ? consoleLink(`${processes[0]?.http}`, process.stdout.isTTY) : "qdfs console";
   const supernodes = processes.filter(({ role }) => role === "supernode").length;
   const { clusterId, isNew, recoveryKey } = processes[0] ?? {};
   const words = [

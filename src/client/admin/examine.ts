@@ -230,6 +230,7 @@ function answerOf(
     ...(timeMs ? { timeAheadMs: timeMs - (askedWallMs + roundTripMs / 2) } : {}),
     ...(report && { clock: report }),
     ...(launch?.beside ? { beside: launch.beside } : {}),
+    ...(launch?.isExposed && { isExposed: true }),
     generation: map.generation,
     mapVersion: map.version,
   };

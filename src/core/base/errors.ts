@@ -78,7 +78,12 @@ export const ERRORS = {
   WRONG_KEY: row(Exit.DENIED, 7, "never", "the data directory or backup is encrypted, and its key file is missing or wrong"),
   CLIENT_TOO_OLD: row(Exit.DENIED, 9, "never", "this version of qdfs does not know the formats that the cluster uses"),
   NOT_ALLOWED: row(Exit.DENIED, 7, "never", "this server or this file does not allow the request"),
-  ACCESS_DENIED: row(Exit.DENIED, 16, "never", "the cluster is secure, and your token is missing or does not allow this"),
+  ACCESS_DENIED: row(
+    Exit.DENIED,
+    16,
+    "never",
+    "the store belongs to another user, or your token is missing or does not allow this",
+  ),
   CORRUPT: row(Exit.CORRUPT, 15, "never", "no replica has an undamaged copy of the data"),
   STORAGE_FULL: row(Exit.FULL, 8, "later", "the DataNodes have no free space; nothing was done"),
   UNDECIDED: row(Exit.UNKNOWN, 2, "never", "a check found no violation, but could not verify everything"),

@@ -29,6 +29,8 @@ export interface ServerAnswer {
   readonly beside?: string;
   readonly generation: number;
   readonly mapVersion: number;
+  /** It listens beyond loopback. */
+  readonly isExposed?: boolean;
 }
 
 export interface ServerObservation {

@@ -9,6 +9,7 @@ import {
   textForTlsKey,
 } from "../../core/access/keys.ts";
 import { backoff, retry } from "../../core/base/concurrency/retry.ts";
+import { detailsOf } from "../../core/base/error-details.ts";
 import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { RECONNECT_MAX_MS } from "../../core/limits.ts";
 import type { Runtime, SuperNodeApi } from "../../core/ports.ts";
@@ -45,7 +46,7 @@ export async function enroll(
 
 /** Rewrites the advice in an error about this DataNode's key, because `qdfs login` is for users and cannot help a server. */
 export function withOperatorAdvice(error: unknown): unknown {
-  if (codeOf(error) !== "ACCESS_DENIED") return error;
+  if (codeOf(error) !== "ACCESS_DENIED" || detailsOf(error, "ACCESS_DENIED").isOtherUser) return error;
   const why = withoutLoginAdvice(messageOf(error));
   const advice = "This DataNode needs a new token from `qdfs token create --node`";
   const hint = "give the token with --supernode. If this DataNode was removed from the cluster, it also needs an empty directory";

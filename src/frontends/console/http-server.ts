@@ -5,6 +5,7 @@
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { createServer as createSecureServer } from "node:https";
+import type { Socket } from "node:net";
 import type { Certificate } from "../../adapters/transport/certificate-files.ts";
 import { listenFailure } from "../../adapters/transport/listen-failure.ts";
 import { QdfsError } from "../../core/base/errors.ts";
@@ -17,7 +18,7 @@ interface ConsolePortOptions extends LateOptions {
   readonly host: string;
   readonly port: number;
   readonly certificate: Certificate | undefined;
-  answer(request: Request, address: string): Promise<Response>;
+  answer(request: Request, address: string, socket: Socket): Promise<Response>;
 }
 
 interface ConsolePort {
@@ -63,7 +64,7 @@ async function exchange(options: ConsolePortOptions, incoming: IncomingMessage, 
   let response: Response;
   try {
     const request = requestOf(incoming, options.certificate ? "https" : "http", body, closed.signal);
-    response = await keptAlive(request, options, options.answer(request, incoming.socket.remoteAddress ?? ""));
+    response = await keptAlive(request, options, options.answer(request, incoming.socket.remoteAddress ?? "", incoming.socket));
   } catch (thrown) {
     response = options.responseTo(thrown);
   }

@@ -1,9 +1,12 @@
 /** Connects the web console to the cluster and to the network. */
 
+import type { Socket } from "node:net";
 import { EventLoopWatch, processMetrics } from "../../adapters/telemetry/process-metrics.ts";
 import { type CertificateFiles, readCertificate, watchCertificate } from "../../adapters/transport/certificate-files.ts";
 import { receivedBytes, receivedPieces } from "../../adapters/transport/http/bodies.ts";
 import { errorResponse } from "../../adapters/transport/http/errors.ts";
+import { isOwnSocket, otherUser } from "../../adapters/transport/owner/owner.ts";
+import { canNameUsers } from "../../adapters/transport/owner/socket-users.ts";
 import { connect } from "../../client/connect.ts";
 import { messageOf, QdfsError } from "../../core/base/errors.ts";
 import { formatAddress } from "../../core/base/units.ts";
@@ -54,15 +57,29 @@ export interface ServedConsole {
   drain(): Promise<void>;
 }
 
-/** Serves the web console on loopback only, with the permissions that `addresses` give. @throws QdfsError ADDRESS_IN_USE */
-export async function serveConsole(options: PageOptions & { readonly port: number }): Promise<ServedConsole> {
-  const { runtime, port } = options;
+interface ConsoleOptions extends PageOptions {
+  readonly port: number;
+  /** Whether other users of this machine may sign in with the link. */
+  readonly allowsOthers?: boolean;
+}
+
+/**
+ * Serves the web console on loopback only, with the permissions that `addresses` give. Browsers send its cookie to all ports of
+ * the host, also to those of other users. So it serves only its own user and root, where the system can tell.
+ * @throws QdfsError ADDRESS_IN_USE
+ */
+export async function serveConsole(options: ConsoleOptions): Promise<ServedConsole> {
+  const { runtime, port, allowsOthers } = options;
+  const admitted = new WeakSet<Socket>();
   const signIn = new SignIn(runtime.random, runtime.clock);
   const page = openPageServer({ ...options, signIn });
-  const answer = async (request: Request, address: string): Promise<Response> => {
+  const answer = async (request: Request, address: string, socket: Socket): Promise<Response> => {
     const call = `${methodOf(request)} ${new URL(request.url).pathname}`;
     if (call === "GET /healthz" || call === "GET /readyz") return new Response("ok\n", PLAIN_TEXT);
     if (call === "GET /metrics") return new Response(loop.metrics() + processMetrics(runtime.tracer), PLAIN_TEXT);
+    if (!allowsOthers && canNameUsers() && !admitted.has(socket) && !isOwnSocket(socket))
+      throw otherUser(`127.0.0.1:${server.port}`);
+    admitted.add(socket);
     const answered = await page.answer(request, { address, node: 0 });
     if (answered === undefined) throw new QdfsError("NOT_FOUND", `unknown request: ${call}`);
     return answered;

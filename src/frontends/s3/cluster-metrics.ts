@@ -4,8 +4,9 @@
  */
 import { createHmac } from "node:crypto";
 import * as v from "valibot";
+import { bearerIn } from "../../core/access/file-credential.ts";
 import { withTimeout } from "../../core/base/concurrency/timeout.ts";
-import { mergeExpositions, metric } from "../../core/base/metrics/exposition.ts";
+import { mergeExpositions, metric, withNumberedLabels } from "../../core/base/metrics/exposition.ts";
 import { isSameSecret } from "../../core/base/same-secret.ts";
 import type { Clock, Timers } from "../../core/ports.ts";
 import { hasExpired } from "../iam/access-keys.ts";
@@ -40,6 +41,9 @@ const OF_BUCKETS: ReadonlyMap<string, MinioVersion> = new Map([
 const OF_GATEWAY = "/minio/v2/metrics/node";
 /** MinIO's other groups of metrics and its version 3, for which `mc admin prometheus generate` also writes jobs. */
 const OTHERS = /^\/minio\/(?:v2\/metrics\/(?:bucket|resource)$|metrics\/v3(?:\/|$))/;
+
+/** The labels that have names which the owner has chosen. */
+const NAMING_LABELS: readonly string[] = ["bucket", "target", "webhook"];
 
 export interface MetricsAccess {
   /** Everybody may read the metrics. */
@@ -103,7 +107,7 @@ export class ClusterMetrics {
     const [typed = "", query = ""] = target.split("?", 2);
     const path = typed.replace(/\/$/, "");
     if (query.includes("Signature=")) return undefined;
-    const bearer = /^Bearer +(\S+)$/i.exec(authorization.trim())?.[1];
+    const bearer = bearerIn(authorization.trim());
     // Without a bearer token or public metrics, this may be a read from a public bucket called minio.
     if (OTHERS.test(path) && bearer === undefined && !this.#parts.isPublic) return undefined;
     return path === OF_GATEWAY || OF_CLUSTER.includes(path) || OTHERS.test(path)
@@ -114,15 +118,21 @@ export class ClusterMetrics {
   async #answer(path: string, bearer: string | undefined, arrival: () => Arrival): Promise<TextAnswer> {
     const { isPublic } = this.#parts;
     if (!isPublic && (bearer === undefined || !(await this.#accepts(bearer, arrival)))) return REFUSED;
-    if (path === OF_GATEWAY) return await this.ofGateway();
+    if (path === OF_GATEWAY) return await this.#ofGateway();
     const version = OF_BUCKETS.get(path);
     const texts = await Promise.all([this.#ofCluster(path), version ? this.#parts.buckets.text(version) : ""]);
     const text = texts.join("").trimEnd();
     return text === "" ? EMPTY_GROUP : { status: 200, text };
   }
 
-  /** The metrics of the gateways on this port. The caller has checked who asks. */
-  async ofGateway(): Promise<TextAnswer> {
+  /** The metrics of the gateways on this port, for any program of this machine. Names need a token, or public metrics. */
+  async answerLocally(bearer: string | undefined, arrival: () => Arrival): Promise<TextAnswer> {
+    if (this.#parts.isPublic || bearer !== undefined) return await this.#answer(OF_GATEWAY, bearer, arrival);
+    const { status, text } = await this.#ofGateway();
+    return { status, text: withNumberedLabels(text, NAMING_LABELS) };
+  }
+
+  async #ofGateway(): Promise<TextAnswer> {
     const text = await this.#parts.own();
     return text === undefined ? UNAVAILABLE : { status: 200, text: text.trimEnd() };
   }

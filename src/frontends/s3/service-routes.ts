@@ -1,5 +1,6 @@
 /** Answers the requests to a gateway's port that are not for S3: health checks, metrics, and browsers that want the console. */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { bearerIn } from "../../core/access/file-credential.ts";
 import { isLoopback } from "../../core/base/units.ts";
 import { parseRequest } from "../s3-protocol/request.ts";
 import type { ClusterMetrics } from "./cluster-metrics.ts";
@@ -27,13 +28,14 @@ export function answerServiceRoute(routes: ServiceRoutes, request: IncomingMessa
   }
   const { method = "", url = "", headers, socket } = request;
   const { remoteAddress = "" } = socket;
-  const isForOwnMetrics =
-    url === METRICS_TARGET &&
-    headers.authorization === undefined &&
-    (isLoopback(remoteAddress) || remoteAddress === options.host);
+  const bearer = bearerIn(headers.authorization);
+  // A reverse proxy on this machine asks for others.
+  const isLocal =
+    (isLoopback(remoteAddress) || remoteAddress === options.host) && !("x-forwarded-for" in headers || "forwarded" in headers);
+  const isForOwnMetrics = url === METRICS_TARGET && isLocal && (headers.authorization === undefined || bearer !== undefined);
   const arrival = () => gateway.arrivalOf(parseRequest("GET", "/", request.rawHeaders), { address: remoteAddress });
   const answer = isForOwnMetrics
-    ? clusterMetrics.ofGateway()
+    ? clusterMetrics.answerLocally(bearer, arrival)
     : (health.answer(method, url, headers.authorization) ?? clusterMetrics.answer(method, url, arrival, headers.authorization));
   if (answer === undefined) return false;
   void answer.then(({ status, text }) => {

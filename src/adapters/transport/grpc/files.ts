@@ -17,7 +17,7 @@ import { AssertionFailed, ERRORS, ignoreFailure, isDefinite, messageOf, QdfsErro
 import { HeapCollector } from "../../../core/base/memory/heap-collector.ts";
 import type { Caller, Credentials, Gate, Runtime } from "../../../core/ports.ts";
 import { OpenLimit } from "../open-limit.ts";
-import { addressOf, authorizationIn } from "./callers.ts";
+import { addressOf, authorizationIn, type Call, type Peers } from "./callers.ts";
 import { methodDefinition } from "./options.ts";
 import { PulledCall } from "./pulled-call.ts";
 import { FAILURE_KEY, type Status, statusOf } from "./status.ts";
@@ -65,7 +65,7 @@ export class FilesService {
   readonly #runtime: Runtime;
   readonly #open: () => Promise<FilesFrontEnd>;
   readonly #gate: Gate | undefined;
-  readonly #hasTls: (peer: string) => boolean;
+  readonly #peers: Peers;
   readonly #collector: HeapCollector;
   readonly #slots = new OpenLimit("calls of Files in progress", CALLS_MAX);
   readonly #calls = new Set<Promise<void>>();
@@ -73,12 +73,12 @@ export class FilesService {
   #isStopping = false;
 
   /** `open` is called at the first call that is let in. */
-  constructor(runtime: Runtime, open: () => Promise<FilesFrontEnd>, gate: Gate | undefined, hasTls: (peer: string) => boolean) {
+  constructor(runtime: Runtime, open: () => Promise<FilesFrontEnd>, gate: Gate | undefined, peers: Peers) {
     this.#runtime = runtime;
     this.#collector = new HeapCollector(runtime.clock, () => Bun.gc(true));
     this.#open = open;
     this.#gate = gate;
-    this.#hasTls = hasTls;
+    this.#peers = peers;
   }
 
   /** Takes over the calls of Files, because only an interceptor can read messages one by one. */
@@ -101,11 +101,10 @@ export class FilesService {
   }
 
   async #serve(method: FilesMethod, call: ServerInterceptingCallInterface): Promise<void> {
-    const address = addressOf(call);
-    const hasTls = this.#hasTls(call.getPeer());
+    const [peer, hasTls] = [call.getPeer(), this.#peers.hasTls(call)];
     const stream = new PulledCall(call, this.#runtime.timers, this.#collector);
-    const authorization = authorizationIn({ metadata: await stream.metadata });
-    const identify = (): Promise<Identity> => this.#identify(authorization, address, hasTls);
+    const begun = { getPeer: () => peer, metadata: await stream.metadata };
+    const identify = (): Promise<Identity> => this.#identify(begun, hasTls);
     let identity: Identity | undefined;
     try {
       identity = await identify();
@@ -135,8 +134,9 @@ export class FilesService {
   }
 
   /** @throws QdfsError ACCESS_DENIED, CLUSTER_WAITING, SUPERSEDED */
-  async #identify(authorization: string | undefined, address: string, hasTls: boolean): Promise<Identity> {
-    const gate = this.#gate;
+  async #identify(call: Call, hasTls: boolean): Promise<Identity> {
+    const [gate, authorization, address] = [this.#gate, authorizationIn(call), addressOf(call)];
+    this.#peers.admit(call);
     if (authorization === undefined && (gate === undefined || gate.isMixed))
       return { caller: gate?.callerOf(null, address) ?? { address, node: 0 }, delegation: undefined };
     if (gate?.bearerOf === undefined)

@@ -11,6 +11,7 @@ import {
 } from "@grpc/grpc-js";
 import { MESSAGE_BYTES_MAX } from "../../../core/limits.ts";
 import type { Link } from "../links.ts";
+import { findToken, tokenHeaders } from "../owner/tokens.ts";
 
 /** The time between pings on a gRPC connection. */
 const KEEPALIVE_MS = 10_000;
@@ -59,15 +60,16 @@ export const SERVER_OPTIONS: ServerOptions = {
 export function clientOf(address: string, link: Pick<Link, "tls"> | undefined, options: ChannelOptions = {}): Client {
   const tls = link?.tls;
   const all = { ...CHANNEL_OPTIONS, ...options };
-  if (tls === undefined) return new Client(address, credentials.createInsecure(), all);
+  if (tls === undefined) return new Client(findToken(address)?.address ?? address, credentials.createInsecure(), all);
   const trusting = credentials.createSsl(Buffer.from(tls.ca), null, null, { rejectUnauthorized: true });
   return new Client(address, trusting, { ...all, "grpc.ssl_target_name_override": tls.serverName });
 }
 
-/** The gRPC metadata that authenticates this process, copied from the link's headers. */
-export function metadataOf(link: Link | undefined): Metadata {
+/** The gRPC metadata that authenticates this process at the gRPC port `address`. An owner's token is for one port only. */
+export function metadataOf(address: string, link?: Link): Metadata {
   const metadata = new Metadata();
-  for (const [name, value] of Object.entries(link?.headers ?? {})) metadata.set(name, value);
+  const headers = link?.tls ? link.headers : tokenHeaders(findToken(address)?.address ?? address);
+  for (const [name, value] of Object.entries(headers)) metadata.set(name, value);
   return metadata;
 }
 

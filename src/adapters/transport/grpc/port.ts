@@ -7,6 +7,8 @@ import { createSecureContext, TLSSocket } from "node:tls";
 import type { Gate } from "../../../core/ports.ts";
 import { CLUSTER_HEADER, NO_CLUSTER } from "../cluster-header.ts";
 import { peekingServer, TLS } from "../first-bytes.ts";
+import type { Owner } from "../owner/owner.ts";
+import { OWNER_TOKEN_HEADER } from "../owner/tokens.ts";
 import { CA_HEADER, SERVER_HEADER } from "../server-hints.ts";
 
 /** The first bytes of each HTTP/2 connection (RFC 9113 section 3.4). No HTTP/1 request begins like this. */
@@ -22,6 +24,7 @@ export interface GrpcPortOptions {
   /** The cluster to which the server belongs. Empty: none yet. */
   readonly clusterId?: (() => string) | undefined;
   readonly gate: Gate | undefined;
+  readonly owner?: Owner | undefined;
   /** Replaces the gate's certificate. */
   readonly certificate?: string | undefined;
   /** Receives each gRPC connection, and owns it from then on. */
@@ -40,7 +43,7 @@ export async function listenForGrpc(options: GrpcPortOptions): Promise<Server> {
     const isHttp2 = first.toString("latin1", 0, HTTP2.length) === HTTP2;
     if (http !== undefined && !isHttp2) {
       socket.resume(); // reads the rest of the request. Otherwise the system might cut our answer short.
-      socket.end(redirect(first.toString("latin1"), http, clusterId?.() || NO_CLUSTER, gate));
+      socket.end(redirect(first.toString("latin1"), http, clusterId?.() || NO_CLUSTER, options));
       return;
     }
     if (gate !== undefined && !gate.isMixed) {
@@ -81,10 +84,11 @@ function identityHeaders(gate: Gate): string {
   return `${SERVER_HEADER}: ${gate.server}\r\n${CA_HEADER}: ${cas.join(",")}\r\n`;
 }
 
-function redirect(request: string, http: string, clusterId: string, gate: Gate | undefined): string {
+function redirect(request: string, http: string, clusterId: string, { gate, owner }: GrpcPortOptions): string {
   const target = /^\S+ (\/\S*) HTTP\/1/.exec(request)?.[1] ?? "/";
   const named = /\r\nhost:[ \t]*([^\s/]+?)(?::\d+)?[ \t]*\r\n/i.exec(request)?.[1] ?? "localhost";
   const location = `${gate && !gate.isMixed ? "https" : "http"}://${http.startsWith(":") ? named : ""}${http}${target}`;
-  const server = `${CLUSTER_HEADER}: ${clusterId}\r\n${gate ? identityHeaders(gate) : ""}`;
+  const token = owner?.wantsToken ? `${OWNER_TOKEN_HEADER}: wanted\r\n` : "";
+  const server = `${CLUSTER_HEADER}: ${clusterId}\r\n${token}${gate ? identityHeaders(gate) : ""}`;
   return `HTTP/1.1 307 Temporary Redirect\r\nlocation: ${location}\r\n${server}content-length: 0\r\nconnection: close\r\n\r\n`;
 }

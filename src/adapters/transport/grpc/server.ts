@@ -3,16 +3,17 @@
  * checks and reflection. Our own programs use the HTTP port (http/server.ts), except for commands with --grpc.
  */
 import type { Socket, Server as TcpServer } from "node:net";
-import { TLSSocket } from "node:tls";
 import { Server, ServerCredentials, type ServerDuplexStream } from "@grpc/grpc-js";
+import { assert } from "../../../core/base/errors.ts";
 import { formatAddress } from "../../../core/base/units.ts";
 import { BATCH_BYTES_MAX, DRAIN_MS } from "../../../core/limits.ts";
 import type { Caller, Gate, Runtime } from "../../../core/ports.ts";
 import type { ControlApi } from "../control-methods.ts";
 import { listenFailure } from "../listen-failure.ts";
+import type { Owner } from "../owner/owner.ts";
 import { SessionHost } from "../session/host.ts";
 import type { ServerWire, SessionService } from "../session/wire.ts";
-import { admitting, authorizationIn, type CallerOf, callersBehind, callersOrBearers } from "./callers.ts";
+import { admitting, authorizationIn, type CallerOf, callersBehind, callersOrBearers, Peers } from "./callers.ts";
 import { addControlService } from "./control.ts";
 import { dropDistantDeadlines } from "./distant-deadlines.ts";
 import { FILES_SERVICE, type FilesFrontEnd, FilesService } from "./files.ts";
@@ -42,6 +43,8 @@ export interface GrpcServerOptions {
   readonly clusterId?: () => string;
   /** Set in a secure cluster, where gRPC requires TLS and authentication. */
   readonly gate?: Gate | undefined;
+  /** If set, callers without a proof must be this user or root. Health checks stay open. */
+  readonly owner?: Owner | undefined;
   /** A certificate for the gate's key, in PEM, which this port presents instead of the gate's own. */
   readonly certificate?: string | undefined;
 }
@@ -55,8 +58,7 @@ export class GrpcServer {
   readonly #health: Health;
   readonly #sessions: SessionHost | undefined;
   readonly #files: FilesService | undefined;
-  /** The connections with TLS, by the name that `getPeer` of their calls returns. */
-  readonly #tlsPeers = new Set<string>();
+  readonly #peers: Peers;
   #port: TcpServer | undefined;
   /** Adds health checks and reflection at the first connection. Building their definitions would take a quarter of the start. */
   #addStandardServices: (() => void) | undefined;
@@ -65,12 +67,13 @@ export class GrpcServer {
     this.#runtime = runtime;
     this.#options = options;
     const { sessions, control, files, gate } = options;
-    const hasTls = (peer: string): boolean => this.#tlsPeers.has(peer);
-    this.#files = files && new FilesService(runtime, files, gate, hasTls);
+    const peers = new Peers(options.owner);
+    this.#peers = peers;
+    this.#files = files && new FilesService(runtime, files, gate, peers);
     const interceptors = [...(this.#files ? [this.#files.interceptor] : []), limitSlowRequests(runtime)];
     this.#server = new Server({ ...SERVER_OPTIONS, interceptors });
     this.#files?.addTo(this.#server);
-    const callerOf = callersBehind(gate);
+    const callerOf = callersBehind(gate, peers);
     const services: string[] = [];
     if (files !== undefined) services.push(FILES_SERVICE);
     if (sessions !== undefined) services.push("qdfs.v1.DataNode");
@@ -86,7 +89,7 @@ export class GrpcServer {
       addReflection(
         this.#server,
         [...services, "grpc.health.v1.Health", "grpc.reflection.v1.ServerReflection"],
-        callersOrBearers(gate, hasTls),
+        callersOrBearers(gate, peers),
         gate,
       );
     };
@@ -94,31 +97,29 @@ export class GrpcServer {
 
   /**
    * Starts to listen. Resolves with `HOST:PORT`.
-   * @throws QdfsError ADDRESS_IN_USE, BAD_USAGE (the host is not an address of this machine, or not allowed)
+   * @throws QdfsError ADDRESS_IN_USE, BAD_USAGE (the host is not an address of this machine, or not allowed), LOCAL_FILE
    */
   async start(): Promise<string> {
-    const { host, port, http, clusterId, gate, certificate } = this.#options;
+    const { host, port, http, clusterId, gate, owner, certificate } = this.#options;
     const { injectConnection } = this.#server.createConnectionInjector(ServerCredentials.createInsecure());
     const listener = http2ServerOf(this.#server);
     dropDistantDeadlines(listener);
     widenUploadWindows(listener);
     const grpc = (socket: Socket): void => {
-      if (socket instanceof TLSSocket) {
-        const peer = `${socket.remoteAddress}:${socket.remotePort}`;
-        this.#tlsPeers.add(peer);
-        socket.once("close", () => this.#tlsPeers.delete(peer));
-      }
+      this.#peers.add(socket);
       this.#addStandardServices?.();
       this.#addStandardServices = undefined;
       injectConnection(socket);
     };
     try {
-      this.#port = await listenForGrpc({ host, port, http, clusterId, gate, certificate, grpc });
+      this.#port = await listenForGrpc({ host, port, http, clusterId, gate, owner, certificate, grpc });
     } catch (error) {
       throw listenFailure(error, host, port);
     }
     const bound = this.#port.address();
-    return formatAddress(host, typeof bound === "object" && bound !== null ? bound.port : port);
+    assert(typeof bound === "object" && bound !== null, "a TCP server has an address");
+    this.#peers.listensAt(bound);
+    return formatAddress(host, bound.port);
   }
 
   /** The status that health checks see. True from the start. */

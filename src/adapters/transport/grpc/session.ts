@@ -14,7 +14,7 @@ export const SESSION_PATH = "/qdfs.v1.DataNode/Session";
 /** Opens a session over gRPC. `link` is undefined for an older server, which speaks only gRPC. */
 export function dialGrpc(address: string, events: WireEvents, link?: Link): Wire {
   const client = clientOf(address, link);
-  const stream = client.makeBidiStreamRequest(SESSION_PATH, passThrough, passThrough, metadataOf(link), {});
+  const stream = client.makeBidiStreamRequest(SESSION_PATH, passThrough, passThrough, metadataOf(address, link), {});
   let over = false;
   const ended = (error: QdfsError): void => {
     if (over) return;

@@ -10,6 +10,7 @@ import { messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { HTTP_HEAD_BYTES_MAX } from "../../../core/limits.ts";
 import type { ChunkRequest } from "../../../core/ports.ts";
 import type { Link } from "../links.ts";
+import { requireOwnListener } from "../owner/owner.ts";
 import { connectTcp, type TcpSocket } from "../tcp.ts";
 
 /** Idle connections to one DataNode that are kept for the next request. */
@@ -61,8 +62,8 @@ export class HttpConnections {
    * @throws ConnectionLost; QdfsError CORRUPT (the response is not valid HTTP); what `allocate` throws; the signal's reason
    */
   async send(link: Link, { target, headers, body }: HttpRequest, allocate: Allocate, signal: AbortSignal): Promise<HttpReply> {
-    const { authorization } = link.headers;
-    const proof = authorization === undefined ? "" : `authorization: ${authorization}\r\n`;
+    let proof = "";
+    for (const [name, value] of Object.entries(link.headers)) proof += `${name}: ${value}\r\n`;
     const [method, length] = body === undefined ? ["GET", ""] : ["PUT", `content-length: ${body.length}\r\n`];
     const request = { head: `${method} ${target} HTTP/1.1\r\nhost: ${link.http}\r\n${proof}${length}${headers}\r\n`, body };
     signal.throwIfAborted();
@@ -142,6 +143,12 @@ class Connection {
       throw new ConnectionLost(messageOf(error), codeIn(error));
     });
     made = new Connection(await unlessAborted(connecting, signal, (socket) => socket.terminate()));
+    try {
+      if (tls === undefined) requireOwnListener(http);
+    } catch (error) {
+      made.close();
+      throw new ConnectionLost(messageOf(error), "ECONNREFUSED");
+    }
     return made;
   }
 

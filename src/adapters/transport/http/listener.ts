@@ -4,10 +4,12 @@
  */
 import { HTTP_IDLE_MS } from "../../../core/limits.ts";
 import type { Cancel, Runtime } from "../../../core/ports.ts";
+import type { Endpoint } from "../owner/socket-users.ts";
 
 /** A server that listens. */
 export interface ListeningServer {
   readonly port?: number | undefined;
+  readonly address?: Endpoint | null;
   /** Requests whose answers have not been sent completely. */
   readonly pendingRequests: number;
   /** Accepts no more connections. Resolves when all have ended. With `atOnce`, ends them. */

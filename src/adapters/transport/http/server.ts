@@ -16,6 +16,10 @@ import { CLUSTER_HEADER, requireMeantCluster } from "../cluster-header.ts";
 import { ConnectionGuard } from "../connection-guard.ts";
 import type { ControlApi } from "../control-methods.ts";
 import { listenFailure } from "../listen-failure.ts";
+import { cookieToken, enterWithLink } from "../owner/link.ts";
+import { isOwnClient, isOwnSocket, type Owner } from "../owner/owner.ts";
+import type { Endpoint } from "../owner/socket-users.ts";
+import { OWNER_TOKEN_HEADER } from "../owner/tokens.ts";
 import { INTRODUCTION_TARGET, SERVER_HEADER } from "../server-hints.ts";
 import { SessionHost } from "../session/host.ts";
 import type { ServedSession } from "../session/served-session.ts";
@@ -51,6 +55,13 @@ export interface HttpServerOptions {
    * Set in a secure cluster. The port then requires TLS and authentication, unless the cluster is still being secured (mixed).
    */
   readonly gate?: Gate | undefined;
+  /** If set, callers without a proof must be this user or root. Health checks and /metrics stay open. */
+  readonly owner?: Owner | undefined;
+  /**
+   * If true, the port has no web console, and wants a header that only our programs send. Otherwise an application that fetches
+   * URLs for others, and that runs as the owner or as root, could be made to read the store (SSRF).
+   */
+  readonly isForPrograms?: boolean | undefined;
 }
 
 export interface HttpServer {
@@ -91,9 +102,9 @@ interface SocketData {
 
 type Socket = Bun.ServerWebSocket<SocketData>;
 
-/** @throws QdfsError ADDRESS_IN_USE, BAD_USAGE (the host is not an address of this machine, or not allowed) */
+/** @throws QdfsError ADDRESS_IN_USE, BAD_USAGE (the host is not an address of this machine, or not allowed), LOCAL_FILE */
 export function startHttpServer(runtime: Runtime, options: HttpServerOptions): HttpServer {
-  const { host, port, sessions, gate, control, clusterId } = options;
+  const { host, port, sessions, gate, owner, control, clusterId } = options;
   const controlled = control && new ControlHandler(control, clusterId);
   const polls = new PollHost();
   const hosted = sessions && new SessionHost(runtime, sessions);
@@ -111,9 +122,11 @@ export function startHttpServer(runtime: Runtime, options: HttpServerOptions): H
       fetch: (request, self) => {
         const listening = behind();
         const peer = self.requestIP(request);
-        const from = (peer && (listening instanceof TlsSniffer ? listening.addressOf(peer) : peer.address)) ?? "";
+        const { from, isOwn } = senderOf(peer, listening, bound);
         const identify = (): Caller => {
-          const caller = authenticateCaller(gate, request.headers.get("authorization"), from);
+          const authorization = request.headers.get("authorization");
+          owner?.admit(authorization !== null, bound, isOwn, () => tokenIn(request, bound.port));
+          const caller = authenticateCaller(gate, authorization, from);
           if (peer) guard.proved(peer.address, peer.port);
           return caller;
         };
@@ -154,11 +167,14 @@ export function startHttpServer(runtime: Runtime, options: HttpServerOptions): H
       },
     });
   let isSniffing = false;
+  /** The IP address and the port, also if `host` is a name. */
+  let bound: Endpoint = { address: host, port };
   const begin = (port: number, reusePort: boolean): ListeningServer => {
     isSniffing = reusePort && isMixed(); // the first listener only takes the port
     const listening: ListeningServer = isSniffing
       ? new TlsSniffer({ host, port, serve: (hostname, isSecure) => serve({ hostname, port: 0 }, isSecure, () => listening) })
       : serve({ hostname: host, port, reusePort }, gate !== undefined, () => listening);
+    if (!reusePort) bound = listening.address ?? bound;
     return listening;
   };
   const listener = listen(host, port, () => new HttpListener(runtime, port, gate !== undefined, begin));
@@ -170,9 +186,16 @@ export function startHttpServer(runtime: Runtime, options: HttpServerOptions): H
     hosted?.stop();
     void listener.stop(true);
   };
+  try {
+    owner?.listensAt(bound);
+  } catch (error) {
+    stop();
+    throw error;
+  }
   return {
     address: formatAddress(host, listener.port),
     recheck: () => {
+      owner?.update(runtime.log);
       if (isMixed() !== isSniffing) polls.endAll();
       if (isMixed() && !isSniffing) listener.change();
       else if (!isMixed() && isSniffing) listener.renew();
@@ -189,6 +212,23 @@ export function startHttpServer(runtime: Runtime, options: HttpServerOptions): H
     },
     stop,
   };
+}
+
+interface Sender {
+  readonly from: string;
+  /** Bun does not tell which requests share a connection, and another user may reuse a port. So this asks the kernel anew. */
+  isOwn(): boolean;
+}
+
+function senderOf(peer: Endpoint | null, listening: ListeningServer, bound: Endpoint): Sender {
+  if (!(listening instanceof TlsSniffer))
+    return { from: peer?.address ?? "", isOwn: () => peer !== null && isOwnClient(peer, bound) };
+  const client = peer === null ? undefined : listening.clientOf(peer);
+  return { from: client?.remoteAddress ?? "", isOwn: () => client !== undefined && isOwnSocket(client) };
+}
+
+function tokenIn(request: Request, port: number): string | undefined {
+  return request.headers.get(OWNER_TOKEN_HEADER) ?? cookieToken(request, port);
 }
 
 function listen<T>(host: string, port: number, start: () => T): T {
@@ -242,6 +282,9 @@ function wireOver(socket: Socket, caller: Caller): ServerWire {
 /** The text for people who open a secure server in a browser, which neither trusts its certificate nor can authenticate. */
 const SECURE_HINT = "This is a server of a secure qdfs cluster. To see the cluster in your browser, run: qdfs console\n";
 
+const FOR_PROGRAMS =
+  "this port is only for the programs of qdfs, in the server's version. The web console has a port of its own, or run: qdfs console";
+
 /** Handles one request. `identify` authenticates the caller, and throws QdfsError ACCESS_DENIED. */
 type Answering = (request: Request, from: string, http: string, identify: () => Caller) => Promise<Response>;
 
@@ -260,40 +303,48 @@ function traced(tracer: Tracer | undefined, answer: Answering): Answering {
 
 /** Answers everything but sessions. */
 function answering(options: HttpServerOptions, controlled: ControlHandler | undefined, unsent: UnsentAnswers): Answering {
-  const { host, metrics, bulk, page, gate } = options;
+  const { host, metrics, bulk, page, gate, isForPrograms } = options;
+  const answerCaller = async (request: Request, pathname: string, caller: Caller, http: string): Promise<Response> => {
+    if (isForPrograms && caller.grant === undefined && !request.headers.has(CLUSTER_HEADER))
+      throw new QdfsError("ACCESS_DENIED", FOR_PROGRAMS);
+    if (controlled && request.method === "POST" && pathname.startsWith(CONTROL_PREFIX) && !isFromWebPage(request))
+      return await controlled.answer(pathname, request, caller);
+    const answer = bulk && (await answerBulk(pathname, request, bulk, caller, unsent));
+    if (answer) return answer;
+    const shown = gate === undefined && !isForPrograms ? await page?.(request, caller, http) : undefined;
+    if (shown) return shown;
+    throw new QdfsError("NOT_FOUND", `unknown request: ${request.method} ${pathname}`);
+  };
   return async (request, from, http, identify) => {
     const pathname = pathIn(request.url);
     const reading = request.method === "GET" || request.method === "HEAD";
-    const publicAnswer = reading && answerPublicRead(options, request.method, pathname);
+    const publicAnswer = reading && answerPublicRead(options, request, pathname, http);
     if (publicAnswer) return publicAnswer;
     // Control calls are checked by their handler, which also serves poll sockets.
     if (!pathname.startsWith(CONTROL_PREFIX)) requireMeantCluster(request.headers.get(CLUSTER_HEADER), options.clusterId?.());
+    // These metrics name no bucket or file, so all users of the machine may scrape them, under any host name.
     const isMetrics = pathname === "/metrics" && reading;
     // If a server listens only on an external address, requests from its own machine come from that address.
     if (isMetrics && (isLoopback(from) || from === host)) return new Response(metrics());
     if (gate) await gate.catchUpFor?.(request.headers.get("authorization"));
     const caller = identify();
-    if (isMetrics) return new Response(metrics());
-    if (controlled && request.method === "POST" && pathname.startsWith(CONTROL_PREFIX) && !isFromWebPage(request))
-      return await controlled.answer(pathname, request, caller);
-    const answer = bulk && (await answerBulk(pathname, request, bulk, caller, unsent));
-    if (answer) return answer;
-    const shown = gate === undefined ? await page?.(request, caller, http) : undefined;
-    if (shown) return shown;
-    throw new QdfsError("NOT_FOUND", `unknown request: ${request.method} ${pathname}`);
+    return isMetrics ? new Response(metrics()) : await answerCaller(request, pathname, caller, http);
   };
 }
 
 /** Answers the GET and HEAD requests that anybody may send without authentication. Undefined for all other paths. */
-function answerPublicRead({ isServing, gate }: HttpServerOptions, method: string, pathname: string): Response | undefined {
+function answerPublicRead(options: HttpServerOptions, request: Request, pathname: string, http: string): Response | undefined {
+  const { isServing, gate, owner } = options;
   if (pathname === "/healthz") return new Response("ok\n");
   if (pathname === "/readyz") return isServing?.() === false ? new Response("starting\n", { status: 503 }) : new Response("ok\n");
-  if (!gate) return undefined;
-  if (pathname === INTRODUCTION_TARGET) return Response.json({ ...gate.introduction?.(), ca: gate.tls.ca, server: gate.server });
-  if (pathname !== "/") return undefined;
-  // This header tells our clients that the server uses TLS (server-hints.ts). For a while after the cluster has become secure,
-  // the old listener still gets some of these probes.
-  return method === "HEAD" ? new Response(null, { headers: { [SERVER_HEADER]: gate.server } }) : new Response(SECURE_HINT);
+  if (gate && pathname === INTRODUCTION_TARGET)
+    return Response.json({ ...gate.introduction?.(), ca: gate.tls.ca, server: gate.server });
+  if (pathname !== "/" || !(gate || owner?.wantsToken)) return undefined;
+  if (request.method === "GET") return gate ? new Response(SECURE_HINT) : owner && enterWithLink(request, owner, http);
+  // These headers tell our clients how to get in (server-hints.ts). For a while after the cluster has become secure, the old
+  // listener still gets some of these probes.
+  const headers = { ...(gate && { [SERVER_HEADER]: gate.server }), ...(owner?.wantsToken && { [OWNER_TOKEN_HEADER]: "wanted" }) };
+  return new Response(null, { headers });
 }
 
 /** Tells the client to open a new connection for its next request. */

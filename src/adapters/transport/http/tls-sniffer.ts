@@ -39,8 +39,9 @@ export class TlsSniffer implements ListeningServer {
     return this.#secure.pendingRequests + this.#plain.pendingRequests;
   }
 
-  addressOf({ port }: { readonly port: number }): string {
-    return this.#clients.get(port)?.remoteAddress ?? "";
+  /** The client for which we have made this connection to an inner server. Undefined if somebody else has made it. */
+  clientOf({ address, port }: { readonly address: string; readonly port: number }): Socket | undefined {
+    return address === INNER_HOST ? this.#clients.get(port) : undefined;
   }
 
   async stop(atOnce = false): Promise<void> {

@@ -2,7 +2,8 @@
  * Sessions over WebSocket, between our own processes. A batch is one binary message. If the server refuses the session, it
  * says why in a text message. Other programs and older servers use gRPC (grpc/session.ts).
  */
-import { isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
+import { detailsOf } from "../../../core/base/error-details.ts";
+import { isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { BATCH_BYTES_MAX } from "../../../core/limits.ts";
 import type { Cancel, Credentials, DiskWitness, LamportCounter, Runtime } from "../../../core/ports.ts";
 import type { Hello } from "../../../core/wire/generated/messages.ts";
@@ -24,7 +25,8 @@ async function open(link: Link, events: WireEvents, runtime: Runtime, signal: Ab
   const lost = new QdfsError("NODE_UNREACHABLE", "connection lost", { http });
   const { url, headers: named } = await resolveUrl(`${origin.replace("http", "ws")}${SESSION_TARGET}`);
   signal.throwIfAborted();
-  const socket = tls || named ? new WebSocket(url, { headers: { ...named, ...headers }, tls }) : new WebSocket(url);
+  const socket =
+    tls || named || hasHeaders(link) ? new WebSocket(url, { headers: { ...named, ...headers }, tls }) : new WebSocket(url);
   socket.binaryType = "arraybuffer";
   let refusal: QdfsError | undefined;
   let cancelLook: Cancel = () => {};
@@ -79,13 +81,19 @@ async function connect(address: string, events: WireEvents, signal: AbortSignal,
   let link: Link | undefined;
   try {
     link = await findLink(address, signal, options.credentials);
-    const hasWebSocket = typeof WebSocket !== "undefined" && (typeof Bun !== "undefined" || link?.tls === undefined);
+    const hasWebSocket = typeof WebSocket !== "undefined" && (typeof Bun !== "undefined" || !hasHeaders(link));
     if (link !== undefined && hasWebSocket) return await open(link, events, options.runtime, signal);
   } catch (error) {
+    // Another user has taken the port of a stopped DataNode, so the other replicas must serve.
+    if (detailsOf(error, "ACCESS_DENIED").isOtherUser) throw new QdfsError("NODE_UNREACHABLE", messageOf(error), { address });
     throw isOperatingFailure(error) ? error : new QdfsError("NODE_UNREACHABLE", httpFailure(error).reason, { address });
   }
   const { dialGrpc } = await import("../grpc/session.ts");
   return dialGrpc(address, events, link);
+}
+
+function hasHeaders(link: Link | undefined): boolean {
+  return Object.keys(link?.headers ?? {}).length > 0;
 }
 
 interface Options {

@@ -18,7 +18,8 @@ export class ConsoleCommand extends ClientCommand {
       Open the link that is printed. The link works once, for one browser on this machine, which then stays signed in for twelve
       hours. The web console uses your token, so it has exactly your permissions.
 
-      An open cluster does not need this command, because each of its servers has the web console on its HTTP port.
+      An open cluster of \`qdfs up\` or of separate servers does not need this command, because each of its servers has the web
+      console on its HTTP port.
 
       If you work on another machine over SSH, choose a port and forward it: \`ssh -L 7090:127.0.0.1:7090 HOST\`.
     `,
@@ -29,6 +30,9 @@ export class ConsoleCommand extends ClientCommand {
   });
 
   readonly port = Option.String("--port", "0", { description: "PORT port to listen on (default: any free port)" });
+  readonly allowOther = Option.Boolean("--allow-other", false, {
+    description: "let other users of this machine open the link, as a proxy may need (default: only this user and root)",
+  });
   readonly accessLog = accessLogOptions.accessLog();
   readonly accessLogSize = accessLogOptions.accessLogSize();
   override readonly logFormat = logFormatOption();
@@ -41,7 +45,14 @@ export class ConsoleCommand extends ClientCommand {
       serverRuntime(this, "console"),
     ]);
     const accessLog = await openedAccessLog(this);
-    const { link, drain } = await serveConsole({ runtime, port, addresses, by: author(), accessLog });
+    const { link, drain } = await serveConsole({
+      runtime,
+      port,
+      addresses,
+      by: author(),
+      accessLog,
+      allowsOthers: this.allowOther,
+    });
     const ready: ConsoleReady = { event: "ready", role: "console", link, pid: process.pid };
     return await serveUntilStopped(output, ready, `Open this link in your browser. Press Ctrl-C to stop.\n  ${link}`, drain);
   }

@@ -135,6 +135,7 @@ export class DataNodeCommand extends ServerCommand {
       return await this.#serveDisks(output, this.#disks(dataDirs, listening, memoryOf("datanode")), supernode, next);
     }
     applyMemory(this.memory, "datanode", { datanode: 1 }, output);
+    const audience = await this.applyAudience();
     const [{ serveDataNode }, runtime] = await Promise.all([
       import("../../../datanode/serve.ts"),
       serverRuntime(this, "datanode"),
@@ -151,6 +152,7 @@ export class DataNodeCommand extends ServerCommand {
     const page = await this.pageFor(listening, runtime);
     const server = await serveDataNode({
       ...listening,
+      ...audience,
       ...own,
       runtime,
       rebalanceBytesPerSec,

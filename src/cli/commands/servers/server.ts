@@ -122,6 +122,8 @@ export class MinioServerCommand extends UpCommand {
   });
   /** This is passed on to the SuperNode as a flag. If it founds a cluster, automatic purging is on by default. */
   readonly serverDefaults = true;
+  /** This is passed on to all servers, whose HTTP ports then have no web console, and answer no mere fetch of a URL. */
+  readonly programsOnly = true;
   /** These are passed on to the servers as flags, so that the doctor learns of a directory that is not served. */
   servedData: string | undefined;
   unservedData: string | undefined;

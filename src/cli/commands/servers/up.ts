@@ -5,6 +5,7 @@ import { SUPERNODES_MAX } from "../../../core/cluster/map/supernodes.ts";
 import { DirectoryReport } from "../../../host/supervisor/directory-report.ts";
 import { reserveRange } from "../../../host/supervisor/port-ranges.ts";
 import { DATA_DEFAULT } from "../../../host/supervisor/up-directory.ts";
+import { allowOtherOption, applyAllowOther } from "../../flags/allow-other-flag.ts";
 import { auditOptions } from "../../flags/audit-flags.ts";
 import { bucketOption } from "../../flags/bucket-flag.ts";
 import { childOptions } from "../../flags/child-flags.ts";
@@ -98,8 +99,9 @@ export class UpCommand extends GatewayCommand {
   readonly consolePort = clusterOptions.consolePort(DEFAULTS.up);
   readonly noConsole = clusterOptions.noConsole(DEFAULTS.up);
   readonly secretsFile = secretsFileOption();
+  readonly allowOther = allowOtherOption();
   readonly secure = Option.Boolean("--secure", false, {
-    description: "make the cluster secure: other users of this machine need a token (see `qdfs help token`)",
+    description: "make the cluster secure, with TLS, tokens and an audit log (see `qdfs help token`)",
   });
   readonly audit = auditOptions.audit();
   readonly auditSize = auditOptions.auditSize();
@@ -149,6 +151,11 @@ export class UpCommand extends GatewayCommand {
   readonly keepFor = retentionOptions.keepFor();
   readonly autoPurge = retentionOptions.autoPurge();
   readonly keepFree = retentionOptions.keepFree();
+
+  override async execute(): Promise<Exit> {
+    await applyAllowOther(this);
+    return await super.execute();
+  }
 
   override async run(output: Output): Promise<Exit> {
     if (!this.temp) await this.awaitDisk(output, this.data ?? DATA_DEFAULT);

@@ -3539,7 +3539,7 @@ function writeMapReply(w: DirectWriter, m: Message): void {
   if (m.endpoint != null) { w.uint32(322).fork(); writeS3Endpoint(w, m.endpoint); w.ldelim(); }
 }
 function readLaunch(r: StrictReader, outer: number): Message {
-  const m: Message = { listed: false, unit: "", supervisedNodes: 0, unservedData: "", servedData: "", storeData: "", storeCommand: "", storeNodes: 0, helmRelease: "", beside: "", httpsProblem: "" };
+  const m: Message = { listed: false, unit: "", supervisedNodes: 0, unservedData: "", servedData: "", storeData: "", storeCommand: "", storeNodes: 0, helmRelease: "", beside: "", httpsProblem: "", isExposed: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3554,6 +3554,7 @@ function readLaunch(r: StrictReader, outer: number): Message {
       case 74: m.helmRelease = r.string(); break;
       case 82: m.beside = r.string(); break;
       case 90: m.httpsProblem = r.string(); break;
+      case 96: m.isExposed = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -3572,6 +3573,7 @@ function writeLaunch(w: DirectWriter, m: Message): void {
   if (m.helmRelease != null) w.uint32(74).string(m.helmRelease);
   if (m.beside != null) w.uint32(82).string(m.beside);
   if (m.httpsProblem != null) w.uint32(90).string(m.httpsProblem);
+  if (m.isExposed != null) w.uint32(96).bool(m.isExposed);
 }
 function readLastSeen(r: StrictReader, outer: number): Message {
   const m: Message = { sinceMs: 0, accounts: [] };

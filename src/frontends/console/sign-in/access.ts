@@ -1,6 +1,6 @@
 /**
- * Protects the web console against CSRF and DNS rebinding. A cluster without authentication trusts everybody who can reach it, so
- * requests that another web site makes through a visitor's browser must be refused.
+ * Protects the web console against CSRF and DNS rebinding. An open cluster trusts its owner's browser, so requests that another
+ * web site makes through that browser must be refused.
  */
 import { isIP } from "node:net";
 import { QdfsError } from "../../../core/base/errors.ts";

@@ -1,6 +1,6 @@
 /**
  * Signs one browser in with a one-time link. `qdfs console` needs this because it acts with the permissions of the person who
- * runs it, and other users of the machine can reach its port, too.
+ * runs it, and not every system can tell which user has connected to its port.
  */
 import { QdfsError } from "../../../core/base/errors.ts";
 import { isSameSecret } from "../../../core/base/same-secret.ts";
