@@ -314,7 +314,7 @@ function keyOfLost({ sealed, recoveryKey, clusterKey }: LostKey): KeyObject {
   if (recoveryKey === undefined)
     throw new QdfsError(
       "ACCESS_DENIED",
-      "this cluster is secure, and its key is not in this directory. Give the recovery key, which the first SuperNode printed: --recovery-key KEY",
+      "this cluster is secure, and its key is not in this directory. Give the recovery key, which the first SuperNode printed: --recovery-key-file KEY_FILE",
     );
   return createPrivateKey(recoveredKey(sealed, recoveryKey));
 }

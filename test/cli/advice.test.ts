@@ -5,6 +5,7 @@ import { supernodeIn } from "../../src/cli/config/token-file.ts";
 import { withBareHost } from "../../src/cli/parsing/slips.ts";
 import { keyRefusalOf } from "../../src/core/access/proof.ts";
 import { formatToken, otherCluster } from "../../src/core/access/token.ts";
+import { joinCommand, loginCommand } from "../../src/core/access/token-commands.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { formatDiskRefusal, lineageErrorIn } from "../../src/core/cluster/map/lineage.ts";
 import { withOperatorAdvice } from "../../src/datanode/membership/enrollment.ts";
@@ -17,7 +18,9 @@ test.each([
   `QDFS_SUPERNODE='${TOKEN}' qdfs s3 --host HOST`,
   `qdfs datanode --data DIR --host HOST --supernode ${TOKEN}`,
   `qdfs login '${TOKEN}'`,
-])("a token file may hold the whole line that `qdfs token create` prints (%#)", (line) => {
+  loginCommand(TOKEN),
+  joinCommand(TOKEN),
+])("a token file may hold a whole command with the token (%#)", (line) => {
   expect(supernodeIn(line, "token")).toBe(TOKEN);
 });
 

@@ -110,7 +110,7 @@ export class TypedDocument implements AsyncDisposable {
     endWithThisProcess(child);
     const said = await Promise.all([new Response(child.stdout).text(), new Response(child.stderr).text()]);
     if ((await child.exited) !== 0) throw new Error(`exit ${child.exitCode}: ${said.join("\n").slice(-2_000)}`);
-    this.#gateway = /QDFS_SUPERNODE=(\S+) qdfs s3/.exec(said[0])?.[1] ?? this.#gateway;
+    this.#gateway = (commands.includes("--role gateway") && /^qdfs1-\S+/m.exec(said[0])?.[0]) || this.#gateway;
     return said.join("\n");
   }
 
@@ -192,10 +192,12 @@ export class TypedDocument implements AsyncDisposable {
   #ours(commands: string): string {
     const { admin = "", join: entrance = "", recoveryKey = "" } = this.#founded ?? {};
     return commands
-      .replaceAll(/(?<=qdfs datanode .*--supernode )TOKEN/g, entrance)
+      .replaceAll(/(?<=qdfs datanode .*--supernode )TOKEN|(?<=QDFS_SUPERNODE=)TOKEN(?= qdfs datanode)/g, entrance)
       .replaceAll(/(?<=QDFS_SUPERNODE=)TOKEN(?= qdfs s3)/g, this.#gateway)
       .replaceAll(/TOKEN(?!_FILE|=)/g, admin)
-      .replaceAll("--recovery-key KEY", `--recovery-key ${recoveryKey}`)
+      .replaceAll("--recovery-key-file KEY_FILE", `--recovery-key-file <(echo ${recoveryKey})`)
+      .replaceAll("MINIO_ROOT_USER=KEY", "MINIO_ROOT_USER=my-key")
+      .replaceAll(/(?<=(MINIO_ROOT_PASSWORD|GALLERY_SECRET)=)SECRET\b/g, "my-secret")
       .replaceAll(HOST, "127.0.0.1")
       .replaceAll(/(?<=:|port )7[0-4]\d\d\b/g, (port) => String(Number(port) - FIRST_PORT + this.#port))
       .replaceAll(/(?<= )\/(?=var|disk\d|backups|etc)/g, `${this.#dir.path}/`);

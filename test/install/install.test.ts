@@ -280,7 +280,7 @@ describe.if(LONG)("installation", () => {
       for (const server of [second, third]) await server.run(joining);
       await onEach(cluster("datanode").replace("JOIN_TOKEN", variable(secrets, "QDFS_JOIN_TOKEN")));
       const made = await third.run(cluster("login").replace("ADMIN_TOKEN", variable(secrets, "QDFS_ADMIN_TOKEN")));
-      await onEach(cluster("gateway").replace("GATEWAY_TOKEN", variable(made, "QDFS_SUPERNODE")));
+      await onEach(cluster("gateway").replace("GATEWAY_TOKEN", /^qdfs1-\S+/m.exec(made)[0]));
       const key = { accessKey: variable(made, "AWS_ACCESS_KEY_ID"), secretKey: variable(made, "AWS_SECRET_ACCESS_KEY") };
       const bucketAt = (host: number) => ({ url: `http://10.0.0.${host}:9000/photos`, ...key });
       for (const host of [1, 2, 3]) await eventually(() => network.run(putObjects(bucketAt(host))));

@@ -16,6 +16,7 @@ import { RETRY_MAX_MS } from "../../core/limits.ts";
 import { processTimers } from "../../host/supervisor/time-limit.ts";
 import { supernodeOfVariable } from "../config/token-file.ts";
 import { parseLogFormat } from "../flags/log-format-flag.ts";
+import { supernodeFileOption, supernodeOfFlags } from "../flags/supernode-flags.ts";
 import { addressesOf, type Location, readClusters } from "../locations/clusters.ts";
 import type { NamedPaths } from "../locations/named-paths.ts";
 import { Output } from "../output/output.ts";
@@ -95,6 +96,7 @@ export abstract class ClientCommand extends QdfsCommand {
   supernode = Option.String("--supernode", {
     description: `HOST:PORT[,…] addresses of SuperNodes, or of any DataNodes of the cluster (default: QDFS_SUPERNODE, then the first saved cluster, then this machine's \`qdfs server\`, then ${DEFAULT_SUPERNODE})`,
   });
+  readonly supernodeFile = supernodeFileOption();
   readonly cluster = Option.String("-c,--cluster", {
     description: "NAME use the cluster of this name (see `qdfs help cluster`)",
   });
@@ -134,6 +136,7 @@ export abstract class ClientCommand extends QdfsCommand {
   }
 
   override async execute(): Promise<Exit> {
+    this.supernode = supernodeOfFlags(this);
     await this.#lookForLocalServer();
     await this.requireOneCluster();
     return await super.execute();

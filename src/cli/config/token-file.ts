@@ -5,7 +5,7 @@ import { QdfsError } from "../../core/base/errors.ts";
 import { parseAddresses } from "../../core/base/units.ts";
 import { secretOfVariable } from "../../host/local/small-file.ts";
 
-/** `qdfs token create` prints the token within a command, and people save that whole line. */
+/** Servers print a token within a command, and people save that whole line. */
 const COMMAND = /(?:^|\s)qdfs\s/;
 const TOKEN = /qdfs1-[\w-]+@[^\s'"]+/;
 

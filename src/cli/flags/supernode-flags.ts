@@ -1,4 +1,4 @@
-/** `--supernode-file` of the servers that join a cluster. */
+/** `--supernode-file` of commands, and of the servers that join a cluster. */
 import { Option } from "clipanion";
 import { secretOfFlag } from "../../host/local/small-file.ts";
 import { supernodeIn, supernodeOfVariable } from "../config/token-file.ts";
@@ -15,8 +15,12 @@ interface SuperNodeFlags {
 }
 
 /** Addresses or a token; undefined: nothing says where the cluster is. @throws QdfsError BAD_USAGE, LOCAL_FILE */
-export function givenSupernode({ supernode, supernodeFile }: SuperNodeFlags): string | undefined {
+export function givenSupernode(flags: SuperNodeFlags): string | undefined {
+  return supernodeOfFlags(flags) ?? supernodeOfVariable();
+}
+
+/** The value of --supernode, or the content of --supernode-file. @throws QdfsError BAD_USAGE, LOCAL_FILE */
+export function supernodeOfFlags({ supernode, supernodeFile }: SuperNodeFlags): string | undefined {
   const given = secretOfFlag("--supernode", supernode, supernodeFile);
-  if (given === undefined) return supernodeOfVariable();
-  return supernodeFile === undefined ? given : supernodeIn(given, supernodeFile);
+  return given === undefined || supernodeFile === undefined ? given : supernodeIn(given, supernodeFile);
 }

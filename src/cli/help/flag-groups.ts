@@ -18,7 +18,7 @@ const GROUPS: Readonly<Record<string, string>> = {
 };
 
 /** The flags that nearly every command has. */
-const COMMON = /--(json|quiet|verbose|supernode|cluster|timeout|wait)( |$)/;
+const COMMON = /--(json|quiet|verbose|supernode|supernode-file|cluster|timeout|wait)( |$)/;
 
 /** Puts a command's own flags before the common ones. */
 export function ownFirst<Flag extends { readonly name: string }>(all: readonly Flag[]): readonly Flag[] {

@@ -4,11 +4,12 @@ import { shellCommand } from "../../core/base/shell.ts";
 export interface ClusterChoice {
   readonly cluster: string | undefined;
   readonly supernode: string | undefined;
+  readonly supernodeFile?: string | undefined;
 }
 
-/** The flags that select the cluster again. A token is a secret, so a placeholder stands for it. */
-export function sameClusterFlags({ cluster, supernode }: ClusterChoice): readonly string[] {
-  if (supernode) return ["--supernode", supernode.includes("@") ? "TOKEN" : supernode];
+/** The flags that select the cluster again. A token must not be an argument, so a placeholder stands for its file. */
+export function sameClusterFlags({ cluster, supernode, supernodeFile = "TOKEN_FILE" }: ClusterChoice): readonly string[] {
+  if (supernode) return supernode.includes("@") ? ["--supernode-file", supernodeFile] : ["--supernode", supernode];
   return cluster === undefined ? [] : ["-c", cluster];
 }
 

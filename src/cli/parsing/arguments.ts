@@ -74,7 +74,15 @@ function apartWithDigits(flag: string): readonly string[] {
 const MINIO_FLAGS = ["--anonymous", "--compat", "--no-compat"];
 const MINIO_VALUES = ["-S", "--certs-dir", "-C", "--config-dir"];
 const FLAGS_BEFORE_VERB = new Set(["--json", "-q", "--quiet", "-v", "--verbose", "--grpc", ...MINIO_FLAGS]);
-const VALUES_BEFORE_VERB = new Set(["--supernode", "--timeout", "--wait", "-c", "--cluster", ...MINIO_VALUES]);
+const VALUES_BEFORE_VERB = new Set([
+  "--supernode",
+  "--supernode-file",
+  "--timeout",
+  "--wait",
+  "-c",
+  "--cluster",
+  ...MINIO_VALUES,
+]);
 
 /** Moves common flags from before the command to after it. */
 export function verbFirst(argv: readonly string[]): readonly string[] {

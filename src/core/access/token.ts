@@ -63,7 +63,7 @@ export function addressesIn(given: readonly string[]): readonly string[] {
 /** The certificate of the server at this address does not belong to the token's cluster. */
 export function otherCluster(address: string): QdfsError {
   const why = `the server at ${address} does not belong to the token's cluster`;
-  return new QdfsError("ACCESS_DENIED", `${why}. Check the address, or log in with a token of that cluster: qdfs login TOKEN`, {
+  return new QdfsError("ACCESS_DENIED", `${why}. Check the address, or log in with a token of that cluster: qdfs login`, {
     address,
   });
 }

@@ -59,7 +59,7 @@ export function recovery(map: ObservedMap): string {
   const { nodes, supernodes, security } = map;
   const [last = NO_ADDRESS] = supernodes;
   const place = isLoopback(parseAddress(last).host) ? listeningAt(last) : ["--host", "HOST"];
-  const key = security ? ["--recovery-key", "KEY"] : [];
+  const key = security ? ["--recovery-key-file", "KEY_FILE"] : [];
   const from = nodes.flatMap(({ grpc }) => (grpc === NO_ADDRESS ? [] : [grpc]));
   const start = packagedSuperNode(map) ?? shellCommand`qdfs supernode ${place}`;
   return `${start} ${shellCommand`--recover-from ${from.join(",")} --data EMPTY_DIR ${key}`}`;

@@ -11,5 +11,6 @@ export function otherPortOf({ supernodes }: Pick<ClusterMap, "supernodes">): num
 
 /** The flags with which a command that a server suggests reaches that server's store. */
 export function ownStoreFlags(map: Pick<ClusterMap, "supernodes" | "security">): readonly string[] {
-  return otherPortOf(map) === undefined ? [] : ["--supernode", isOpen(map) ? map.supernodes.join(",") : "TOKEN"];
+  if (otherPortOf(map) === undefined) return [];
+  return isOpen(map) ? ["--supernode", map.supernodes.join(",")] : ["--supernode-file", "TOKEN_FILE"];
 }

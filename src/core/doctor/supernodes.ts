@@ -275,6 +275,6 @@ function joining(map: ClusterMap, members: readonly string[], address?: string):
   const isLocal = members.every((member) => isLoopback(hostOf(member)));
   const where = isLocal ? ["--port", "PORT"] : ["--host", "HOST"];
   const start = address === undefined ? shellCommand`qdfs supernode ${where} --data DIR` : superNodeStart(address);
-  const key = isOpen(map) ? [] : ["--recovery-key", "KEY"];
+  const key = isOpen(map) ? [] : ["--recovery-key-file", "KEY_FILE"];
   return `${packagedSuperNode(map) ?? start.replace(/DIR$/, "EMPTY_DIR")} ${shellCommand`--join ${members.join(",")} ${key}`}`;
 }

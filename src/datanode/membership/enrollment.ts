@@ -49,7 +49,7 @@ export function withOperatorAdvice(error: unknown): unknown {
   if (codeOf(error) !== "ACCESS_DENIED" || detailsOf(error, "ACCESS_DENIED").isOtherUser) return error;
   const why = withoutLoginAdvice(messageOf(error));
   const advice = "This DataNode needs a new token from `qdfs token create --node`";
-  const hint = "give the token with --supernode. If this DataNode was removed from the cluster, it also needs an empty directory";
+  const hint = "put the token in QDFS_SUPERNODE. If this DataNode was removed from the cluster, it also needs an empty directory";
   return new QdfsError("ACCESS_DENIED", why.endsWith(advice) ? why : `${why}. ${advice}`, { hint });
 }
 

@@ -436,7 +436,7 @@ async function openCache({ directory, sizeBytes }: CacheOptions, runtime: Runtim
 }
 
 function foreignKey(): QdfsError {
-  const instead = "qdfs key create --access-key KEY --secret-key SECRET";
+  const instead = "QDFS_S3_SECRET_KEY=SECRET qdfs key create --access-key KEY";
   return new QdfsError("BAD_USAGE", `this cluster is secure, so QDFS_S3_ACCESS_KEY cannot be used. Add the key with ${instead}`);
 }
 

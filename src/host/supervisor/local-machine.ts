@@ -57,7 +57,7 @@ export async function findLocalMachine(port = DEFAULT_PORT): Promise<MachineReco
       if (error.code === "WRONG_KEY") advice = "give the command the same encryption key as the server";
     }
   }
-  const hint = `${advice}, or log in with a token: qdfs login TOKEN`;
+  const hint = `${advice}, or log in with a token: qdfs login`;
   throw new QdfsError("ACCESS_DENIED", `the cluster on this machine needs a token (${why})`, { hint });
 }
 

@@ -281,7 +281,7 @@ describe("the diagnosis", () => {
     };
     const fix = diagnose({ ...observations, map }).find(({ kind }) => kind === "supernode-down")?.fix;
     expect(fix?.[0]).toBe("qdfs supernode --port 7000 --data DIR");
-    expect(fix?.[1]).toMatch(/^qdfs supernode --port 7000 --recover-from \S+ --data EMPTY_DIR --recovery-key KEY /);
+    expect(fix?.[1]).toMatch(/^qdfs supernode --port 7000 --recover-from \S+ --data EMPTY_DIR --recovery-key-file KEY_FILE /);
   });
 
   test("files with missing data on replicas that answer are named, up to a limit, with the command that repairs them", () => {

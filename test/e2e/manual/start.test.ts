@@ -120,7 +120,7 @@ test.if(WITH_MACHINES)("README.md and docs/start/cluster.md start clusters on se
   await startAgain();
   await type("secret", [node1]);
   await type("server", three);
-  expect(await type("status", [node3])).toMatch(/3 SuperNodes.*qdfs login /s);
+  expect(await type("status", [node3])).toMatch(/3 SuperNodes.*^qdfs1-/ms);
   await type("four", [node4]);
   await until(async () => (await node4.rows(["nodes"])).length === 8, "the fourth machine has joined");
   await startAgain();

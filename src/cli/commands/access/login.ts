@@ -2,10 +2,12 @@ import { Command, Option } from "clipanion";
 import { formatToken, type Token, tokenIn } from "../../../core/access/token.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { parseAddresses } from "../../../core/base/units.ts";
-import { readSecretFile, STDIN } from "../../../host/local/small-file.ts";
+import { readSmallFile, STDIN } from "../../../host/local/small-file.ts";
 import { QdfsCommand } from "../../base/base-command.ts";
 import { blockedPortError } from "../../base/blocked-ports.ts";
+import { supernodeIn } from "../../config/token-file.ts";
 import { type Clusters, readClusters, writeClusters } from "../../locations/clusters.ts";
+import { askSecret } from "../../output/ask-secret.ts";
 import type { Output } from "../../output/output.ts";
 
 const MAIN = "main";
@@ -17,24 +19,26 @@ export class LoginCommand extends QdfsCommand {
       Saves a token on this machine, so that all later commands use its cluster. The first SuperNode of a secure cluster prints
       the token of its administrator. Other users get their tokens from \`qdfs token create\`.
 
+      The command asks for the token, or reads it from standard input. To give a NAME, write - for TOKEN. A token also works as an
+      argument, but other users of the machine can then see it in the process list.
+
       The cluster is saved as NAME, by default as "main" (see \`qdfs help cluster\`). If you are logged in to another cluster as
       "main", that cluster keeps its name and its token, and the new cluster is saved as "main-2". \`qdfs cluster rm NAME\` logs
       out, and deletes the saved token.
     `,
     examples: [
-      ["Use a secure cluster", "$0 login qdfs1-…@10.0.0.9:7000"],
-      ["Keep the token out of the process list", "$0 login - < token"],
+      ["Use a secure cluster, and paste its token", "$0 login"],
+      ["Read the token from a file, and name the cluster", "$0 login - office < token"],
     ],
   });
 
-  readonly token = Option.String({ name: "TOKEN" });
+  readonly token = Option.String({ name: "TOKEN", required: false });
   readonly name = Option.String({ name: "NAME", required: false });
 
   override async run(output: Output): Promise<Exit> {
-    const addresses = parseAddresses(this.token === "-" ? readSecretFile(STDIN) : this.token);
+    const addresses = parseAddresses(await tokenFrom(this.token));
     const token = tokenIn(addresses);
-    if (token === undefined)
-      throw new QdfsError("BAD_USAGE", "login takes a token, as in qdfs1-…@10.0.0.9:7000. An open cluster needs none");
+    if (token === undefined) throw noToken();
     const { clusterId, supernodes = [], blocked } = await checkToken(addresses);
     const clusters = readClusters();
     const name = this.name ?? nameFor(token, clusters);
@@ -53,6 +57,18 @@ export class LoginCommand extends QdfsCommand {
     if (blocked !== undefined) output.warning(`warning: ${blocked.message}\n  ${blocked.details.hint}`, { grpcOnly: true });
     return Exit.DONE;
   }
+}
+
+function noToken(): QdfsError {
+  return new QdfsError("BAD_USAGE", "login takes a token, as in qdfs1-…@10.0.0.9:7000. An open cluster needs none");
+}
+
+/** @throws QdfsError BAD_USAGE, LOCAL_FILE */
+async function tokenFrom(argument = "-"): Promise<string> {
+  if (argument !== "-") return argument;
+  const line = process.stdin.isTTY ? await askSecret("Token: ") : readSmallFile(STDIN).trim();
+  if (line === "") throw noToken();
+  return supernodeIn(line, "standard input");
 }
 
 interface CheckedToken {

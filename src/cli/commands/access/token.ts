@@ -1,8 +1,8 @@
 import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
+import { joinCommand } from "../../../core/access/token-commands.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { nodeName } from "../../../core/base/ids.ts";
-import { shellCommand } from "../../../core/base/shell.ts";
 import { requireUnusedName } from "../../../core/cluster/accounts.ts";
 import { nodesAt, parseNodeSelector } from "../../../core/cluster/membership/node-names.ts";
 import type { Account } from "../../../core/wire/generated/messages.ts";
@@ -20,8 +20,8 @@ class TokenCreateCommand extends CreateAccountCommand {
   static override paths = [["token", "create"]];
   static override usage = Command.Usage({
     details: `
-      Creates a token for a user, a service or new DataNodes. It is shown only once. Use it with \`qdfs login TOKEN\`, or in place of
-      an address: in QDFS_SUPERNODE or --supernode.
+      Creates a token for a user, a service or new DataNodes. It is shown only once. Paste it into \`qdfs login\`, or use it in
+      place of an address: in QDFS_SUPERNODE, or in the file that --supernode-file names.
 
       A reader can read files, and an editor can also change them, which suits jobs and mounts. A writer can also change the
       settings of buckets, such as their quota and public access. An admin can also manage the cluster. --prefix limits readers,
@@ -53,7 +53,8 @@ class TokenCreateCommand extends CreateAccountCommand {
       if (this.name !== undefined) requireUnusedName(await client.accounts(), this.name, client.timeMs());
       return await newToken(client, this.addresses(), wanted);
     });
-    output.row({ ...accountRow(account), token }, useOf(account, token));
+    output.row({ ...accountRow(account), token }, token);
+    if (!this.json) output.notice(useOf(account));
     return Exit.DONE;
   }
 
@@ -165,12 +166,9 @@ async function revoke(client: Client, name: string): Promise<Account["role"]> {
   return "writer";
 }
 
-function joinCommand(token: string): string {
-  return shellCommand`qdfs datanode --data DIR --host HOST --supernode ${token}`;
-}
-
-/** Tells the owner how to use a token. All users of a machine can see the command lines of servers, but not their environment. */
-function useOf({ role }: Account, token: string): string {
-  if (role === "newcomer") return joinCommand(token);
-  return role === "gateway" ? shellCommand`QDFS_SUPERNODE=${token} qdfs s3 --host HOST` : shellCommand`qdfs login ${token}`;
+/** Tells the owner how to use a token. */
+function useOf({ role }: Account): string {
+  if (role === "newcomer") return `Start a DataNode with this token: ${joinCommand("TOKEN")}`;
+  if (role === "gateway") return "Start a gateway with this token: QDFS_SUPERNODE=TOKEN qdfs s3 --host HOST";
+  return "To use this token, run `qdfs login` and paste it";
 }

@@ -1,13 +1,11 @@
 import { Command, Option } from "clipanion";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { parseDirectoryPath } from "../../../core/base/path.ts";
-import { formatRoundSize, parseAddresses, parseCount, parseSize } from "../../../core/base/units.ts";
-import { secretOfFlag } from "../../../host/local/small-file.ts";
+import { formatRoundSize, parseCount, parseSize } from "../../../core/base/units.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { atFlag, checkMoment } from "../../flags/at-flag.ts";
 import { cacheSizeOption, parseCacheSize } from "../../flags/cache-size-flag.ts";
 import { logFormatOption } from "../../flags/log-format-flag.ts";
-import { supernodeFileOption } from "../../flags/supernode-flags.ts";
 import { typedDuration } from "../../flags/typed-values.ts";
 import { readClusters } from "../../locations/clusters.ts";
 import type { MountSettings } from "../../mount/settings.ts";
@@ -76,7 +74,6 @@ export class MountCommand extends ClientCommand {
   readonly spoolSize = Option.String("--spool-size", SPOOL_SIZE_DEFAULT, {
     description: `SIZE maximum size of the write buffer; beyond it, writers block (default: ${SPOOL_SIZE_DEFAULT})`,
   });
-  readonly supernodeFile = supernodeFileOption();
   readonly logFile = Option.String("--log-file", {
     description: "FILE log file for --background (default: ~/.local/state/qdfs/mount.log)",
   });
@@ -88,14 +85,6 @@ export class MountCommand extends ClientCommand {
   readonly options = Option.Array("-o,--options", {
     description: "OPTION[,…] mount options in the format of /etc/fstab, as in ro,uid=1000",
   });
-
-  /** The file may be a pipe, so it is read only once. */
-  #given: string | undefined;
-
-  override addresses(cluster = this.cluster): readonly string[] {
-    this.#given ??= secretOfFlag("--supernode", this.supernode, this.supernodeFile);
-    return this.#given === undefined ? super.addresses(cluster) : parseAddresses(this.#given);
-  }
 
   /** In /etc/fstab, a name that is not saved only labels a mount whose options give the address. */
   protected override async requireOneCluster(): Promise<void> {

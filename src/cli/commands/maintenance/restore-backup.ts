@@ -166,7 +166,7 @@ export class RestoreBackupCommand extends WriteCommand {
     const { clusterId, generation, version: mapVersion, nodes } = map;
     const host = map.supernodes.every((address) => isLoopback(parseAddress(address).host)) ? [] : ["--host", "HOST"];
     const encryption = keyFiles ? ["--encrypt", "--key-file", keyFiles.current] : [];
-    const start = shellCommand`qdfs supernode ${host} --data ${dataDir} ${encryption} ${map.security ? ["--recovery-key", "KEY"] : []}`;
+    const start = shellCommand`qdfs supernode ${host} --data ${dataDir} ${encryption} ${map.security ? ["--recovery-key-file", "KEY_FILE"] : []}`;
     output.row(
       { dataDir, clusterId, generation, mapVersion, nodes: nodes.length },
       `restored map ${generation}.${mapVersion} of cluster ${clusterId}, ${formatMany(nodes.length, "DataNode")}. Now start the SuperNode; it gets the rest from the DataNodes:\n  ${start}`,

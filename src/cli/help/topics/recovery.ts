@@ -11,7 +11,7 @@ after the loss of most machines. To restore a backup of the whole store, see \`q
 are for servers that are started separately.
 
 One of several SuperNodes is lost: start a new one with --join HOST:PORT and an empty directory, in a secure cluster also with
---recovery-key. If the new SuperNode has the address of the lost one, it takes its place. Otherwise remove the lost SuperNode,
+--recovery-key-file. If the new SuperNode has the address of the lost one, it takes its place. Otherwise remove the lost one,
 as in \`qdfs remove sn-2\`. Do not restore an older copy of its directory.
 
 A majority of the SuperNodes is permanently lost: stop the remaining ones, and start one of them once with --without-others. It

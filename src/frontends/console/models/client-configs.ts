@@ -21,7 +21,7 @@ export interface ClientConfig {
   readonly text: string;
 }
 
-/** Keys may begin with a hyphen, so `--` ends the flags before them. Each text ends with a request that tests the connection. */
+/** No secret is an argument of a program, where other users could see it. Each text ends with a test request. */
 export function clientConfigs({
   endpoint,
   region,
@@ -37,18 +37,11 @@ export function clientConfigs({
     ...tokens.map((token) => shellCommand`export AWS_SESSION_TOKEN=${token}`),
     shellCommand`export AWS_DEFAULT_REGION=${region}`,
   ];
-  const remote = [
-    "provider=Other",
-    `endpoint=${endpoint}`,
-    `region=${region}`,
-    `access_key_id=${accessKey}`,
-    `secret_access_key=${secretKey}`,
-    ...tokens.map((token) => `session_token=${token}`),
-  ];
+  const remote = { TYPE: "s3", PROVIDER: "Other", ENDPOINT: endpoint, REGION: region, ENV_AUTH: "true" };
   // `mc alias set` has no argument for a session token.
   const alias =
     sessionToken === undefined
-      ? shellCommand`mc alias set --api S3v4 -- qdfs ${endpoint} ${accessKey} ${secretKey}`
+      ? shellCommand`printf '%s\\n' ${accessKey} ${secretKey} | mc alias set --api S3v4 qdfs ${endpoint}`
       : shellCommand`export MC_HOST_qdfs=${endpoint.replace("//", `//${accessKey}:${secretKey}:${sessionToken}@`)}`;
   return [
     {
@@ -59,9 +52,10 @@ export function clientConfigs({
     {
       client: "rclone",
       about:
-        "Run this in a shell. It creates or replaces the remote “qdfs”, and lists the buckets. If the key may not create buckets, add no_check_bucket=true. If it has access to only a folder, end the path with a slash, as in qdfs:photos/2024/.",
+        "Run this in a shell. It defines the remote “qdfs” for that shell, and lists the buckets. If the key may not create buckets, add --s3-no-check-bucket. If it has access to only a folder, end the path with a slash, as in qdfs:photos/2024/.",
       text: [
-        ["rclone config create qdfs s3", ...remote.map((pair) => shellCommand`  ${pair}`)].join(" \\\n"),
+        ...credentials,
+        ...Object.entries(remote).map(([name, value]) => shellCommand`export RCLONE_CONFIG_QDFS_${name}=${value}`),
         "rclone lsd qdfs:",
       ],
     },

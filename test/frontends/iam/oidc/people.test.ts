@@ -78,7 +78,8 @@ describe.each(LONG ? ["open", "secure"] : ["secure"])("in a cluster that is %s",
     for (const [flags, shown] of [
       [{ cluster: "prod" }, "-c prod"],
       [{ supernode: "a:1,b:2" }, "--supernode a:1,b:2"],
-      [{ supernode: "qdfs1-secret@a:1" }, "--supernode TOKEN"],
+      [{ supernode: "qdfs1-secret@a:1" }, "--supernode-file TOKEN_FILE"],
+      [{ supernode: "qdfs1-secret@a:1", supernodeFile: "token" }, "--supernode-file token"],
     ])
       expect(await commands(`sso=${ODD_NAME}`, flags)).toEqual([`qdfs user revoke sso=eve-id ${shown}`]);
     expect(await commands("sso=ada")).toEqual(["qdfs user revoke sso=ada-id", "qdfs user revoke sso=it%27s%20%24%28ada%29"]);
