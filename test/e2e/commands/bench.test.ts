@@ -110,7 +110,6 @@ test.if(LONG)("--cleanup leaves no file behind, not even in the trash, and keeps
   await cluster.ok(["rm", other]);
   const { directory } = await bench("--operations", "put=3,get,rm", "--cleanup");
   expect(await cluster.rows(["trash"])).toMatchObject([{ path: other }]);
-  expect(await cluster.rows(["status"])).toMatchObject([{ storeLevel: 0 }]);
   expect((await cluster.run(["ls", directory])).exit).toBe(3);
 });
 

@@ -1,17 +1,11 @@
 /** The client of Files, against a real server in this process whose messages a test can damage, hold back or cut off. */
-import { afterAll, afterEach, beforeAll, beforeEach, expect, spyOn, test } from "bun:test";
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Metadata } from "@grpc/grpc-js";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
-import {
-  type FilesCall,
-  type FilesFrontEnd,
-  type FilesMethod,
-  REVISION_KEY,
-} from "../../../src/adapters/transport/grpc/files.ts";
+import type { FilesCall, FilesFrontEnd, FilesMethod } from "../../../src/adapters/transport/grpc/files.ts";
 import { GrpcServer } from "../../../src/adapters/transport/grpc/server.ts";
 import type { Client } from "../../../src/client/connect.ts";
 import type { FileAccess } from "../../../src/client/file-access.ts";
@@ -210,18 +204,6 @@ test.each<[FilesMethod, (path: string) => Promise<unknown>]>([
   await listen(Number(address.split(":")[1]));
   expect((await files.versions(path))[0]?.version).toBe(2);
   expect(calls.filter((one) => one === method)).toHaveLength(1);
-});
-
-test("after a lost connection, a client does not go on with an older server, which would drop modes", async () => {
-  server.stop();
-  expect(await codeFrom(files.head("/private"))).toBe("CLUSTER_UNREACHABLE");
-  const { set } = Metadata.prototype;
-  using _withoutRevision = spyOn(Metadata.prototype, "set").mockImplementation(function (this: Metadata, key, value) {
-    if (key !== REVISION_KEY) set.call(this, key, value);
-  });
-  await listen(Number(address.split(":")[1]));
-  expect(await files.put("/private", small, { mode: 0o600 }).catch(String)).toContain("has an older version");
-  expect(await direct.head("/private")).toBeUndefined();
 });
 
 test.each(["INTERRUPTED", "DEADLINE", "CLUSTER_UNREACHABLE", "LOCAL_FILE"] as const)(

@@ -172,7 +172,7 @@ test("a mirror or an import does not take an object for its deleted namesake wit
   expect(await Promise.all(["/a", "/empty", "a", "/kept"].map((key) => remote.has(key)))).toEqual([false, false, true, true]);
 });
 
-test("a token that may not create the bucket does not raise the store level", async () => {
+test("only a token that may create the bucket creates it for MinIO's data", async () => {
   await using secure = await SharedConsole.start("secure");
   for (const [name, role, prefix, mayCreate] of [
     ["reads", "reader", "/new", false],
@@ -187,7 +187,6 @@ test("a token that may not create the bucket does not raise the store level", as
     const refusal = await createForMinio(parts, "new", () => {}).catch(({ code }) => code);
     await client.close();
     expect(refusal, name).toBe(mayCreate ? undefined : "ACCESS_DENIED");
-    expect((await secure.s3.client.refreshMap()).storeLevel === 5, name).toBe(mayCreate);
   }
 });
 

@@ -6,7 +6,6 @@ import { join } from "node:path";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { measureDrive } from "../../../src/adapters/storage/files/drive-space.ts";
 import { prepareRateOf } from "../../../src/cli/flags/prepare-flags.ts";
-import { Peers } from "../../../src/client/cluster/peers.ts";
 import { PreparedPuts } from "../../../src/client/files/prepared-puts.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
 import { FREE_BYTES_MIN, MIB, UPLOAD_KEPT_MS } from "../../../src/core/limits.ts";
@@ -30,7 +29,7 @@ useLightClusters();
 
 const newDir = temporaryDirs();
 const runtime = realRuntime("quiet");
-const SIZE = 140_000;
+const SIZE = 280_000;
 const [A, B, C] = [0, 1, 2].map(() => randomBytes(SIZE));
 const PART = `${uuid(1_000)}/part.1`;
 
@@ -137,15 +136,10 @@ test("content that the cluster has lost is verified and copied again", async () 
   for (const key of ["file", "purged/good"]) expect((await get(`lost/${key}`)).bytes.equals(A)).toBe(true);
 });
 
-// A DataNode of 0.8.0 answers only from its index.
-test.each([true, false])("a lost file is noticed at once (the DataNode checks its files: %p)", async (files) => {
+test("a lost file is noticed at once", async () => {
   const { preparedPuts } = s3.client;
-  const { call } = Peers.prototype;
-  spyOn(Peers.prototype, "call").mockImplementation(function (node, configuration, body, ...rest) {
-    return call.call(this, node, configuration, body.confirm ? { confirm: { ...body.confirm, files } } : body, ...rest);
-  });
   const earlier = new Set(chunkFiles());
-  const put = await preparedPuts.store(await preparedPuts.open(`/unnoticed/${files}`, "key"), A, SIZE);
+  const put = await preparedPuts.store(await preparedPuts.open("/unnoticed/a", "key"), A, SIZE);
   expect(await preparedPuts.countMissing(put)).toBe(0);
   rmSync(chunkFiles().find((file) => !earlier.has(file)));
   expect(await preparedPuts.countMissing(put)).toBe(1);

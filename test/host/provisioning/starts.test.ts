@@ -173,7 +173,7 @@ test("only an edit lowers the quorum, and only a new value raises it", async () 
 
 test("only an edit of --storage replaces a stronger code", async () => {
   const storage = { k: 2, m: 2, dropCopiesAfterMs: 0, holders: [] };
-  using _ = spyOn(shared.target.client, "refreshMap").mockResolvedValue({ ...shared.client.map, storeLevel: 5, storage });
+  using _ = spyOn(shared.target.client, "refreshMap").mockResolvedValue({ ...shared.client.map, storage });
   const declare = async (name: string, k: number, m: number): Promise<string> => {
     const starter = prepareStart(name);
     await provisionStorage(starter, { k, m }, async () => starter.said.push("set"));
@@ -190,7 +190,7 @@ test("only an edit of --storage replaces a stronger code", async () => {
 test("--storage is applied after an interrupted first start, but not to a store that has files", async () => {
   const { client } = shared.target;
   const status = await client.status();
-  using _map = spyOn(client, "refreshMap").mockResolvedValue({ ...shared.client.map, storeLevel: 6, storage: null });
+  using _map = spyOn(client, "refreshMap").mockResolvedValue({ ...shared.client.map, storage: null });
   using statuses = spyOn(client, "status");
   const declare = async (name: string, files: number): Promise<string> => {
     statuses.mockResolvedValue({ ...status, files });

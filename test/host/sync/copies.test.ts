@@ -92,13 +92,6 @@ test("an unreadable record of left-out objects does not stop a copy, but a bug d
   expect(await codeFrom(side.reportLeftOut(() => {}))).toBe("Error: a bug");
 });
 
-test("a link is not stored as a plain file on a server that is too old for links", async () => {
-  const side = new ClusterSide({ lacksAttributes: true, put: (...call) => s3.client.put(...call) }, "/old-server");
-  const write = (kind: string) => codeFrom(side.write({ name: kind, kind }, { content: Buffer.from("a") }));
-  expect(await write("link")).toBe("WRONG_STATE");
-  expect(await write("file")).toBeUndefined();
-});
-
 test("a target that is a file is refused before anything is written", async () => {
   const parent = await stored(["file"]);
   const target = new ClusterSide(s3.client, parent.locationOf("file"), { refusesCollisions: true });

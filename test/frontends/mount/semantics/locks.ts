@@ -2,7 +2,6 @@
 import { describe, expect, test } from "bun:test";
 import { Leases } from "../../../../src/client/files/leases.ts";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
-import { storeLevelOf } from "../../../../src/core/cluster/levels/store-level.ts";
 import { errnoOf, Stage } from "../mounted.ts";
 
 const stage = new Stage();
@@ -35,17 +34,6 @@ async function replacing(method: "read" | "set", instead, work): Promise<void> {
 }
 
 describe("locks", () => {
-  it(
-    "the first lock raises the store level, and mounting and testing do not",
-    async ({ x, here, there }) => {
-      expect(await there.blockerOf("exclusive", { range: [0, 0] })).toBeUndefined();
-      expect(storeLevelOf(await x.client.refreshMap())).toBe(1);
-      await here.lock("exclusive");
-      expect(storeLevelOf(x.client.map)).toBe(2);
-    },
-    new Stage(),
-  );
-
   it("shared locks coexist, and an exclusive one excludes all others", async ({ here, there }) => {
     await here.lock("shared");
     await there.lock("shared");

@@ -133,21 +133,6 @@ describe("missing names", () => {
     await b.rename("implied", "moved");
     expect(await a.readText("moved/deep/f")).toBe("x");
   });
-
-  it("an older SuperNode, which knows neither times nor subdirectories, is enough", async ({ a, client, root, wait }) => {
-    await client.put(`${root}/implied/f`, Buffer.from("x"));
-    a.client.names = (prefix, { times, subdirectories, ...options }) => client.names(prefix, options);
-    try {
-      await wait(FRESH_MS);
-      expect([await a.readText("implied/f"), await errnoOf(a.stat("missing"))]).toEqual(["x", "ENOENT"]);
-      await a.mkdir("d");
-      await a.setAttributes("d", { modified: LONG_AGO });
-      await wait(FRESH_MS);
-      expect((await a.stat("d")).modified).toEqual(LONG_AGO);
-    } finally {
-      delete a.client.names;
-    }
-  });
 });
 
 describe("a name that a file and a directory want at the same time", () => {

@@ -147,7 +147,6 @@ test.if(LONG)("an import can keep times, version IDs, the policy, the quota and 
   };
   const context = { output: { row() {} }, report: { failed: 0, attempt: (_, work) => work(), guard: (_, work) => work() } };
   const run = (directory: string) => copyBucket(s3.client, { ...options, directory }, { ...context, progress: { advance() {} } });
-  expect(s3.client.map.storeLevel ?? 0).toBeLessThan(2);
   await run("/kept");
   const times = async (bucket: string) => (await s3.send("GET", `/${bucket}?versions`)).text.match(/<LastModified>.*?</g);
   expect(await times("kept")).toEqual(await times("old"));

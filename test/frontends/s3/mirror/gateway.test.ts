@@ -22,7 +22,7 @@ async function makeBucket(name: string, settings: object): Promise<void> {
   await s3.client.put(bucketName(`/${name}`), encodeSettings({ ...defaultSettings(1_000), ...settings }).bytes);
 }
 
-test("the feed describes each changed object as a listing of versions does, and raises no store level", async () => {
+test("the feed describes each changed object as a listing of versions does", async () => {
   await makeBucket("photos", { versioned: [{ fromMs: 0 }] });
   const source = sourceAt(s3.gateway.endpoint, "photos");
   const first = await source.changes("");
@@ -37,7 +37,6 @@ test("the feed describes each changed object as a listing of versions does, and 
   expect([keys, isComplete]).toMatchObject([[{ key, versions: listed, isPartial: false }], true]);
   expect(keys[0].versions[0]).toMatchObject({ etag: md5("one"), fingerprint: fingerprintOf({ "x-amz-tagging": "a=b" }) });
   expect(await source.changes(position)).toMatchObject({ keys: [], isComplete: true });
-  expect((await s3.client.refreshMap()).storeLevel ?? 0).toBe(0);
 });
 
 test("a caller that may list only some prefixes cannot read the feed", async () => {

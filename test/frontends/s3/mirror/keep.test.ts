@@ -114,7 +114,7 @@ test("a full copy stops its mirror, drops nothing, and goes on when there is roo
   expect([await site.contents("a"), await site.findings()]).toStrictEqual([["one", "two", "three", "four"], []]);
 });
 
-test("a mirror of an earlier release keeps its retention and store level until --keep is set, which is remembered", async () => {
+test("a stored mirror without a period keeps its retention until --keep is set, which is remembered", async () => {
   const site = await open();
   const { address: source } = site.source;
   const state = { source, beganAtMs: 1, owner: "", beatAtMs: 0, reachedAtMs: 0, comparedAtMs: 0, failed: [] };
@@ -122,25 +122,22 @@ test("a mirror of an earlier release keeps its retention and store level until -
   await site.until(mirrorRegister(site.client, BUCKET).replace(undefined, state));
   await site.start();
   await site.receive("a", ["one", "two", "three"]);
-  expect([await site.findings(), site.cluster.superNode.map.storeLevel]).toEqual([["mirror-without-keep"], 2]);
+  expect(await site.findings()).toEqual(["mirror-without-keep"]);
   for (const keepMs of [DAY_MS, undefined]) {
     await site.start({ keepMs });
     site.wait(3_000);
   }
   await site.receive("a", ["four"]);
   expect(await site.contents("a")).toStrictEqual(["two", "three", "four"]);
-  expect([await site.findings(), (await site.status()).keepMs, site.cluster.superNode.map.storeLevel]).toEqual([[], DAY_MS, 3]);
+  expect([await site.findings(), (await site.status()).keepMs]).toEqual([[], DAY_MS]);
 });
 
-test.each([
-  [false, undefined, 2],
-  [true, 30 * DAY_MS, 3],
-])("a new bucket of a source that an earlier release has mirrored; named: %p", async (beginsAgain, keepMs, level) => {
+test.each([false, true])("a new bucket of a mirrored source gets the default --keep; named: %p", async (beginsAgain) => {
   const site = await open();
   await site.until(site.buckets.create("older", "", false, { copyOf: "http://source.test/older" }));
   await site.start({ beginsAgain });
   await site.caughtUp();
-  expect([(await site.status()).keepMs, site.cluster.superNode.map.storeLevel]).toEqual([keepMs, level]);
+  expect((await site.status()).keepMs).toBe(30 * DAY_MS);
 });
 
 test("a copy that is deleted while its mirror runs gets its --keep again", async () => {

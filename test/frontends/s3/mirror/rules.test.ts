@@ -254,7 +254,7 @@ test("6: a mirror begins in a bucket that an import has filled, but not beside o
   await site.until(client.put(`/${BUCKET}/own`, Buffer.from("own")));
   expect(await outcome()).toBe("WRONG_STATE");
   source.write("own", "other");
-  expect([await outcome(), client.map.storeLevel ?? 0, await site.status()]).toEqual(["WRONG_STATE", 0, undefined]);
+  expect([await outcome(), await site.status()]).toEqual(["WRONG_STATE", undefined]);
   await site.until(client.remove(`/${BUCKET}/own`));
   expect(await outcome()).toBeUndefined();
   expect([await site.contents("a"), await site.differences()]).toStrictEqual([["imported"], {}]);

@@ -1,10 +1,11 @@
 /** A restore replaces nothing that it was not told to replace, even if somebody writes at the same time. In memory. */
 
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { policyName } from "../../../../src/core/base/register-name.ts";
 import { defaultSettings } from "../../../../src/core/bucket-settings/settings.ts";
 import { Windows } from "../../../../src/frontends/buckets/windows.ts";
 import { restoreStore } from "../../../../src/host/backup/restore/restore.ts";
+import { FileRestore } from "../../../../src/host/backup/restore/restore-files.ts";
 import { recordAdoption } from "../../../../src/host/backup/restore/take-over.ts";
 import { readStoreSettings } from "../../../../src/host/backup/settings/read-settings.ts";
 import { restoreBuckets } from "../../../../src/host/backup/settings/restore-buckets.ts";
@@ -54,7 +55,14 @@ async function storeWithBackup({ settings = {}, policy = undefined, hasTakenOver
 }
 
 /** Runs `work` after the restore has made its plan, and before it writes anything. */
-const afterPlan = (store, work) => store.before("requireFeature", "originalTimes", work);
+const afterPlan = (_, work) => {
+  const { requireNothingExpires } = FileRestore.prototype;
+  const spy = spyOn(FileRestore.prototype, "requireNothingExpires").mockImplementation(async function () {
+    spy.mockRestore();
+    await requireNothingExpires.call(this);
+    await work();
+  });
+};
 
 test("a dry run writes neither files nor settings", async () => {
   const store = await storeWithBackup();
