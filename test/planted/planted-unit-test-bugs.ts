@@ -437,7 +437,7 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   {
     name: "outdated-map-copy-restored",
     wrong: "a damaged map.db is replaced by a copy that lacks the changes of an earlier release",
-    edits: [{ file: "src/adapters/storage/supernode/map-repair.ts", find: "lagMs <= 0 ||", replace: "lagMs < Infinity ||" }],
+    edits: [{ file: "src/adapters/storage/supernode/map-copy.ts", find: "lagMs > 0 &&", replace: "lagMs > Infinity &&" }],
     test: "test/adapters/storage/supernode-damage.test.ts",
   },
   {

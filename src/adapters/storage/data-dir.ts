@@ -28,7 +28,7 @@ import { NODE_MIGRATIONS } from "./datanode/node-schema.ts";
 import { syncDirectoryNow } from "./files/directory-sync.ts";
 import { fileFailure, systemCode } from "./files/file-failure.ts";
 import { FINGERPRINT_FILE, hasSameFingerprint, saveFingerprint, wasCopied } from "./files/fingerprint.ts";
-import { type Identity, readIdentity, type ServerRole, TEMPORARY_IDENTITY, writeIdentity } from "./files/identity.ts";
+import { type Identity, isMarked, readIdentity, type ServerRole, TEMPORARY_IDENTITY, writeIdentity } from "./files/identity.ts";
 import { HOW_TO_UNLOCK, type KeyFiles, newDataKey, openDataKey, readKeyFile, requireOutside } from "./files/key-file.ts";
 import { withReserve } from "./files/reserve.ts";
 import type { SealingKey } from "./files/sealing-key.ts";
@@ -90,7 +90,8 @@ const IGNORED_ENTRIES = new Set([LOCK, CLAIM_FILE, FINGERPRINT_FILE, TEMPORARY_I
 
 /**
  * Opens a server's data directory, and creates it if it is missing or empty. `keyFiles` must be given if the directory is
- * encrypted, and makes a new directory encrypted. With `mayBeDamaged`, its database is not checked.
+ * encrypted, and makes a new directory encrypted. The directory is marked with this program's store level, so that older programs
+ * refuse it, unless this is a `dryRun`. With `mayBeDamaged`, its database is not checked.
  * @throws QdfsError DATA_DIR_LOCKED (another process uses it), DATA_DIR_UNUSABLE (not a directory, not accessible, not from qdfs,
  * of another role, of a newer format, damaged, incomplete, not encrypted), WRONG_KEY, LOCAL_FILE (the key file), BAD_USAGE (the
  * key file is in the directory), STORAGE_FULL. The directory is left as it was.
@@ -100,7 +101,7 @@ export function openDataDir(
   role: ServerRole,
   random: Random,
   keyFiles?: KeyFiles,
-  { mayBeDamaged = false }: { readonly mayBeDamaged?: boolean } = {},
+  { mayBeDamaged = false, dryRun = false }: { readonly mayBeDamaged?: boolean; readonly dryRun?: boolean } = {},
 ): DataDir {
   try {
     // The key file is checked before anything is created.
@@ -114,7 +115,7 @@ export function openDataDir(
       const stored = identityFor(path, role);
       const { identity, key } = withKey(path, stored ?? newIdentity(role, random, keyFiles), keyFiles);
       const { mapDamage, setAsideLog } = mayBeDamaged ? {} : checkDirectory(path, identity, key);
-      if (identity !== stored) writeIdentity(path, identity);
+      if (identity !== stored || !(dryRun || isMarked(path))) withReserve(path, () => writeIdentity(path, identity));
       return Object.assign(new OpenDataDir(path, identity, key, unlock.release, setAsideLog), { mapDamage });
     } catch (error) {
       unlock.undo();

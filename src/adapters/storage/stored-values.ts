@@ -30,10 +30,7 @@ export function followedText({ generation, incarnation, supernode }: FollowedSup
   return `${generation} ${incarnation} ${supernode}`;
 }
 
-/**
- * Marks the followed SuperNode as a recovery. Earlier releases accept no further word in `followedText`, so the mark is stored
- * apart. It repeats that text, so that it no longer applies when such a release has followed another SuperNode.
- */
+/** Marks the followed SuperNode as a recovery. The mark repeats `followedText`, and applies only while the two are equal. */
 export function recoveryText(followed: FollowedSuperNode): string {
   return followed.isRecovery ? followedText(followed) : "";
 }
@@ -110,7 +107,7 @@ function isRun(value: Partial<Run> | null): boolean {
 }
 
 function heardRows(stored: string): readonly unknown[] {
-  // Earlier versions wrote NODE:RUN:COMMITS …
+  // The older form is NODE:RUN:COMMITS …
   if (!stored.startsWith("[")) return stored.split(" ").map((word) => word.split(":"));
   try {
     return JSON.parse(stored);

@@ -64,7 +64,7 @@ describe("a DataNode's database", () => {
     expect(opening(await nodeDatabase("UPDATE meta SET value = ? WHERE name = ?", value, name))).toBe("DATA_DIR_UNUSABLE");
   });
 
-  test("does not take a SuperNode that an earlier release has followed for the recovery before it", async () => {
+  test("does not take a SuperNode that was followed without a mark for the recovery before it", async () => {
     const path = await nodeDatabase("INSERT INTO meta VALUES ('recovery', '2 one h:1'), ('followed', '2 two h:1')");
     const store = SqliteNodeStore.open(path, DISK);
     expect(store.diskState.followed).toEqual({ generation: 2, incarnation: "two", supernode: "h:1" });

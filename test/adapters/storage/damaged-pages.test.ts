@@ -201,9 +201,9 @@ test.each([0, 3])("zeroes in sector %d of the chunk index are reported", async (
   expect([check(), failures()]).toEqual([["chunks"], []]);
 });
 
-test("rows of an earlier release get checksums in the background, and its changes are no damage", async () => {
+test("rows without checksums get them in the background, and changes without them are no damage", async () => {
   {
-    using _earlierRelease = spyOn(SumTable.prototype, "save").mockReturnValue();
+    using _withoutSums = spyOn(SumTable.prototype, "save").mockReturnValue();
     await fill();
   }
   open();
@@ -344,7 +344,7 @@ test.each([
   expect(open).toThrow("does not match its checksum");
 });
 
-test("changes of meta and erasures by an earlier release are no damage, and neither is a flipped checksum", async () => {
+test("changes of meta and erasures without new checksums are no damage, and neither is a flipped checksum", async () => {
   await fill();
   await add({ map: NODE_MAP, erasures: [ERASURE] });
   sql("INSERT OR REPLACE INTO meta VALUES ('ceiling', 9999)");

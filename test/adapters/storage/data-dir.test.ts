@@ -21,6 +21,7 @@ import { Database, LARGE_PAGE_BYTES } from "../../../src/adapters/storage/sqlite
 import { SqliteMapStore } from "../../../src/adapters/storage/supernode/map-store.ts";
 import { checksumOf } from "../../../src/core/base/checksum.ts";
 import { codeOf, messageOf } from "../../../src/core/base/errors.ts";
+import { STORE_LEVEL } from "../../../src/core/cluster/levels/store-level.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { acceptOf, writes } from "../conformance/node-writes.ts";
 
@@ -124,6 +125,18 @@ test("the lock ends with its process, however the process ends", async () => {
   expect(refusal(path).message).toBe("it was opened");
 });
 
+test("a directory of an earlier store level is marked when it is opened, but not by a dry run or a refusal", async () => {
+  const path = await member();
+  const file = join(path, "identity.json");
+  const stored = () => JSON.parse(readFileSync(file, "utf8"));
+  const old = { ...stored(), format: 1 };
+  writeFileSync(file, JSON.stringify(old));
+  openDataDir(path, "datanode", random, undefined, { dryRun: true }).close();
+  expect([refusal(path, "supernode").code, stored()]).toEqual(["DATA_DIR_UNUSABLE", old]);
+  open(path).close();
+  expect(stored()).toEqual({ ...old, format: 100 * STORE_LEVEL + 1 });
+});
+
 describe("an unusable directory is refused with the reason and stays unchanged:", () => {
   const edit = (path: string, change: (identity: Record<string, unknown>) => unknown) => {
     const file = join(path, "identity.json");
@@ -137,7 +150,7 @@ describe("an unusable directory is refused with the reason and stays unchanged:"
   const cases: Record<string, { reason: string; prepare: (path: string) => void; role?: ServerRole }> = {
     "a newer format": {
       reason: "of a newer qdfs",
-      prepare: (path) => edit(path, (identity) => ({ ...identity, format: 4 })),
+      prepare: (path) => edit(path, (identity) => ({ ...identity, format: 100 * STORE_LEVEL + 101 })),
     },
     "another role": { reason: "it belongs to a datanode", prepare: () => {}, role: "supernode" },
     "an identity that is not JSON": { reason: "is damaged", prepare: (path) => writeFileSync(join(path, "identity.json"), "{") },
@@ -297,7 +310,7 @@ describe("after a crash, another program reads the database", () => {
     directory.close();
   });
 
-  test("the mark of an older release proves nothing, so the refusal names the way out", async () => {
+  test("an empty mark proves nothing, so the refusal names the way out", async () => {
     const path = await member();
     truncateSync(join(path, "node.db-open"));
     lookInto(path);

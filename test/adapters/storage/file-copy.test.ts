@@ -91,7 +91,7 @@ describe.each([
     }
   });
 
-  test("keeps the logs of a release that writes no stamps", async () => {
+  test("keeps a log that has no stamps", async () => {
     using node = running(key);
     await node.put();
     const path = join(temporary(), "node.db");

@@ -40,7 +40,7 @@ describe.each([
     store.close();
   }
 
-  test.each([false, true])("shrinks on a low disk, if that helps (from an earlier release: %p)", async (isOld) => {
+  test.each([false, true])("shrinks on a low disk, if that helps (created without auto_vacuum: %p)", async (isOld) => {
     const path = await withFreePages(isOld);
     const store = open(path);
     expect([store.shrink(100_000, true), store.shrink(2 ** 40, false)]).toEqual([false, false]);

@@ -214,19 +214,19 @@ test("a commit waits for only a small part of a fold, and plain SQL deletes leav
   const copy = Database.open(copyOf(path), { synchronous: "NORMAL", pageBytes: 4096, migrations: NODE_MIGRATIONS });
   const count = copy.prepare("SELECT count(*) FROM paths");
   expect(count.row()).toEqual([12]);
-  copy.prepare("DELETE FROM accepted WHERE sequence = 2").run(); // as an earlier release drops a young row
+  copy.prepare("DELETE FROM accepted WHERE sequence = 2").run();
   expect(count.row()).toEqual([11]);
   copy.close();
   dispose();
 });
 
-test("a start reads the stored number of files, which the statements of earlier releases keep right", async () => {
+test("a start reads the stored number of files, which triggers keep right", async () => {
   using _ = spyOn(DatabaseCare.prototype, "openingStep").mockReturnValue(false); // it would correct a small store at once
   const { dispose, path } = await duringFold();
   const filesAfter = (sql: string): number => {
     const copy = copyOf(path);
     const database = Database.open(copy, { synchronous: "NORMAL", pageBytes: 4096, migrations: NODE_MIGRATIONS });
-    database.prepare(sql).run();
+    database.exec(sql);
     const store = afterCrash(copy);
     const { files } = store.usage();
     store.close();
@@ -235,7 +235,7 @@ test("a start reads the stored number of files, which the statements of earlier 
   };
   expect(filesAfter("INSERT OR REPLACE INTO paths SELECT path, sequence, random FROM accepted")).toBe(1000);
   expect(filesAfter("DELETE FROM accepted WHERE path IN ('/f1000', '/f1001', '/f1999')")).toBe(997);
-  expect(filesAfter("DELETE FROM meta WHERE name = 'indexed-files'")).toBe(1000);
+  expect(filesAfter("DELETE FROM meta WHERE name = 'indexed-files'; PRAGMA user_version = 4")).toBe(1000);
   expect(filesAfter("UPDATE meta SET value = value + 5 WHERE name = 'indexed-files'")).toBe(1005); // it does not count again
   dispose();
 });

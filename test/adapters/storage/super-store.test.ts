@@ -12,10 +12,8 @@ import { CATALOGUE_MIGRATIONS } from "../../../src/adapters/storage/supernode/ca
 import { SqliteCatalogueStore } from "../../../src/adapters/storage/supernode/catalogue-store.ts";
 import { SqliteEventStore } from "../../../src/adapters/storage/supernode/event-store.ts";
 import { MAP_MIGRATIONS, SqliteMapStore } from "../../../src/adapters/storage/supernode/map-store.ts";
-import { FORMAT_LEVEL } from "../../../src/core/cluster/levels/store-level.ts";
 import { mapCodec } from "../../../src/core/wire/codec.ts";
 import { LONG } from "../../support/long.ts";
-import { refusalOf } from "../../support/refusal.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { MAP } from "../conformance/sample-map.ts";
 import {
@@ -82,29 +80,20 @@ test("a map.db of the first format is converted, and so is that of a backup", ()
   }
 });
 
-test("a map.db keeps its format until its first vote, and older programs refuse it from then on", async () => {
+test("a converted map.db keeps a vote, but its backup does not", async () => {
   const { store, path, dispose, reopen } = onDisk((file) => {
     if (!existsSync(file)) writeFirstFormat(file, false);
     return new SqliteMapStore(file);
   });
-  const formatOf = (maps: SqliteMapStore) => maps.backup().readUInt32BE(60); // PRAGMA user_version
-  await store.save({ ...MAP, storeLevel: 0 });
-  expect([store.loadVote().promised, formatOf(store)]).toEqual([null, 2]);
+  expect(store.loadVote().promised).toBeNull();
   const promised = { generation: 1, round: 1, incarnation: "a" };
   await store.saveVote({ promised, accepted: null });
   const later = reopen();
-  expect([later.loadVote().promised, later.load()?.version, formatOf(later)]).toEqual([promised, MAP.version, 102]);
+  expect([later.loadVote().promised, later.load()?.version]).toEqual([promised, MAP.version]);
   writeFileSync(`${path}-put-back`, later.backup());
   const restored = new SqliteMapStore(`${path}-put-back`);
   expect(restored.loadVote().promised).toBeNull();
   restored.close();
-  dispose();
-});
-
-test("a map.db of a cluster that uses newer formats is refused, and not called damaged", () => {
-  const { store, dispose } = onDisk((file) => new SqliteMapStore(file));
-  store.save({ ...MAP, format: FORMAT_LEVEL + 1 });
-  expect(refusalOf(() => store.load())).toBe("CLIENT_TOO_OLD");
   dispose();
 });
 
@@ -125,24 +114,6 @@ test("a damaged catalogue is rebuilt, because it is derived data", () => {
   const again = reopen();
   expect([again.entry("/a"), again.cursor("d")]).toEqual([undefined, 0]);
   dispose();
-});
-
-test("a new catalogue appends to the directory index, and one that an earlier release has filled keeps its order", () => {
-  const open = (path: string) =>
-    Database.open(path, { synchronous: "NORMAL", pageBytes: 4096, migrations: CATALOGUE_MIGRATIONS });
-  for (const isFilled of [false, true]) {
-    const path = join(temporary(), "catalogue.db");
-    const before = open(path);
-    if (isFilled) before.prepare("INSERT INTO totals VALUES (0, 0, 0, 0)").run();
-    before.close();
-    const store = SqliteCatalogueStore.open(path);
-    store.apply({ files: [fileOf("/b", 1), fileOf("/a", 1)] });
-    store.close();
-    const after = open(path);
-    const indexed = after.prepare("SELECT path FROM files INDEXED BY files_by_directory WHERE directory = 1").rows();
-    expect(indexed.flat()).toEqual(isFilled ? ["/a", "/b"] : ["/b", "/a"]);
-    after.close();
-  }
 });
 
 test.if(LONG)("the first page of a large directory costs about as much as that of a small one", () => {
@@ -169,7 +140,7 @@ test.if(LONG)("the first page of a large directory costs about as much as that o
   expect(large).toBeLessThan(5 * small + 2);
 });
 
-test("a sole operation does not count after an older release has changed its file", () => {
+test("a sole operation does not count for another head of its file", () => {
   const { store, path, reopen, dispose } = onDisk((file) => SqliteCatalogueStore.open(file));
   store.apply({ files: ["/a", "/b"].map((name) => ({ ...fileOf(name, 1), soleOperation: `of ${name}` })) });
   store.close();

@@ -43,7 +43,7 @@ function closing<Store extends { close(): void }, T>(store: Store, use: (store: 
   }
 }
 
-/** Runs a statement without updating any checksum, as an earlier release does. */
+/** Runs a statement without updating any checksum. */
 function execute(path: string, sql: string, ...values: unknown[]): void {
   closing(openConnection(path, {}, undefined), (connection) => connection.prepare(sql).run(...values));
 }
@@ -88,14 +88,20 @@ test.each(["map", "vote"])("a %s that was lost with the write-ahead log is resto
   expect(state()).toEqual(newer);
 });
 
-test("a map that an earlier release has stored is kept, and is never replaced by the outdated copy", async () => {
+test("a newer map is never replaced by an outdated copy of the old form", async () => {
   const { directory, path, state } = await mapDirectory();
   const newer = { ...NODE_MAP, version: NODE_MAP.version + 1 };
   execute(path, "INSERT OR REPLACE INTO state VALUES (1, ?, ?)", mapCodec.encode(newer), newer.nextNode);
   expect([repairMap(directory, undefined), state()?.map.version]).toEqual([undefined, newer.version]);
   writeFileSync(join(directory, "place"), "");
-  utimesSync(join(directory, "map.copy"), 1, 1);
+  const copy = join(directory, "map.copy");
+  utimesSync(copy, 1, 1);
   writeFileSync(path, readFileSync(path).fill(0, 0, 512));
+  expect(mapInDirectory(directory, undefined)?.version, "a copy with the flag KEPT counts at any age").toBe(NODE_MAP.version);
+  const body = readFileSync(copy).subarray(32).fill(0, 0, 1);
+  writeFileSync(copy, Buffer.concat([Bun.SHA256.hash(body), body]));
+  expect(mapInDirectory(directory, undefined)?.version).toBe(NODE_MAP.version);
+  utimesSync(copy, 1, 1);
   expect(repairMap(directory, undefined)).toBeUndefined();
   expect(() => mapInDirectory(directory, undefined)).toThrow("--recover-from");
 });
@@ -195,7 +201,7 @@ test.each([
   );
 });
 
-test("the check accepts writes between its steps, and adds checksums to the rows of an earlier release", () => {
+test("the check accepts writes between its steps, and adds checksums to the rows that have none", () => {
   const path = catalogueWith(3000);
   execute(path, "UPDATE files SET kind = kind & 0xffffffff");
   closing(

@@ -7,6 +7,7 @@ import { ChunkCounter } from "../../../src/adapters/storage/datanode/chunk-total
 import { SqliteNodeStore } from "../../../src/adapters/storage/datanode/node-store.ts";
 import { PathIndex } from "../../../src/adapters/storage/datanode/path-index.ts";
 import { MemoryNodeStore } from "../../../src/adapters/storage/memory/memory-node-store.ts";
+import { openConnection } from "../../../src/adapters/storage/sqlite/driver.ts";
 import { acceptOf, writes } from "../conformance/node-writes.ts";
 
 const rowOf = (number: number) => ({
@@ -26,6 +27,10 @@ function newDisk(options = {}) {
       store.addIncarnation(`start-${++starts}`, store.commits);
       return store;
     },
+    giveFormat4(sql = ""): void {
+      store.close();
+      openConnection(join(directory, "node.db"), {}, undefined).exec(`${sql}; PRAGMA user_version = 604`).close();
+    },
     [Symbol.dispose]: () => {
       store?.close();
       rmSync(directory, { recursive: true });
@@ -33,14 +38,11 @@ function newDisk(options = {}) {
   };
 }
 
-test("totals that an older release has outdated are counted again beside writes, and later starts read no chunk row", async () => {
+test("the totals of a converted database are counted again beside writes, and later starts read no chunk row", async () => {
   using disk = newDisk();
-  await disk.restart().commit(writes({ chunks: [rowOf(1)] }));
-  {
-    using _olderRelease = spyOn(ChunkCounter.prototype, "save").mockReturnValue();
-    const chunks = Array.from({ length: 18_000 }, (_, at) => rowOf(at + 1));
-    await disk.restart().commit(writes({ chunks, shards: [{ shard: `${rowOf(50_000).chunk}.0`, sizeBytes: 7 }] }));
-  }
+  const chunks = Array.from({ length: 18_000 }, (_, at) => rowOf(at + 1));
+  await disk.restart().commit(writes({ chunks, shards: [{ shard: `${rowOf(50_000).chunk}.0`, sizeBytes: 7 }] }));
+  disk.giveFormat4("UPDATE meta SET value = '~ 10 0 0' WHERE name = 'totals'");
   const store = disk.restart();
   expect(store.copyBytes()).toBeLessThan(180_000);
   expect(store.shardUsage().shards).toBe(1);
@@ -54,6 +56,21 @@ test("totals that an older release has outdated are counted again beside writes,
   expect(disk.restart().copyBytes()).toBe(180_000);
   expect(disk.restart().shardUsage()).toEqual({ shards: 1, sizeBytes: 7 });
   expect(countMore).not.toHaveBeenCalled();
+});
+
+test.each([
+  ["0 5 6 700", ["orphan", "trash file /a", "trash state"]],
+  ["0 5 6", ["orphan"]],
+])("a conversion drops the index of the trash only if an entry lacks its size: %p", async (entry, keys) => {
+  using disk = newDisk();
+  await disk.restart().commit(writes({ hints: Object.entries({ orphan: "1", "trash state": "9 0", "trash file /a": entry }) }));
+  disk.giveFormat4();
+  expect(
+    disk
+      .restart()
+      .hintsAfter("", 9)
+      .map(([key]) => key),
+  ).toEqual(keys);
 });
 
 test("files are found while the filter of paths is still being filled", async () => {

@@ -5,7 +5,6 @@ import { FREE_BYTES_MIN } from "../../../src/core/limits.ts";
 import { DroppedChunks } from "../../../src/datanode/garbage/auto-purge/dropped-chunks.ts";
 import { WriteCredit } from "../../../src/datanode/garbage/auto-purge/write-credit.ts";
 import * as diskUsage from "../../../src/datanode/health/disk-usage.ts";
-import { Replica } from "../../../src/datanode/replica/replica.ts";
 import { collectingCluster, HOUR_MS, MINUTE_MS, newChunk } from "./collecting-cluster.ts";
 
 const FILE_BYTES = newChunk().length;
@@ -179,24 +178,6 @@ test("an idle, low disk sleeps until something is deleted", async () => {
   expect(scan).not.toHaveBeenCalled();
   await remove(["/b/999"]);
   expect(await purgedOf(["/b/999"])).toHaveLength(1);
-});
-
-test("the trash that release 0.8.0 has indexed counts with its true size", async () => {
-  const { cluster, trash, run, fill, purgedOf } = await start({ keepFreePercent: 0 });
-  const { write } = Replica.prototype;
-  const oldRelease = spyOn(Replica.prototype, "write").mockImplementation(function (writes) {
-    const hints = writes.hints?.map(([key, text]) => [key, key.startsWith("trash file ") ? text?.replace(/ \d+$/, "") : text]);
-    return write.call(this, hints ? { ...writes, hints } : writes);
-  });
-  await trash(["/photos/one"]);
-  await run("trash-index");
-  oldRelease.mockRestore();
-  expect(cluster.disk(1).store.hint("trash file /photos/one").split(" ")).toHaveLength(3);
-  cluster.crash(1);
-  cluster.restart(1);
-  await trash(namesIn("cache", 40));
-  fill();
-  expect(await purgedOf(["/photos/one", "/cache/999"])).toEqual(["/cache/999"]);
 });
 
 test("an idle, low disk soon notices a deletion whose head is at another DataNode", async () => {

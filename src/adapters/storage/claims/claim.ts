@@ -79,7 +79,7 @@ export function areClaimedElsewhere(directories: readonly string[]): boolean {
 export function localLocksWarning({ mountPoint, options }: Volume): string | undefined {
   const option = LOCAL_LOCK_OPTIONS.find((one) => options.includes(one));
   if (option === undefined) return undefined;
-  return `${mountPoint} is mounted with ${option}, so other machines do not see this server's locks. A claim file keeps a second server out, unless that runs qdfs 0.8.0 or older. Stop this server before you start it on another machine`;
+  return `${mountPoint} is mounted with ${option}, so other machines do not see this server's locks. A claim file keeps a second server out. Stop this server before you start it on another machine`;
 }
 
 class Claim {

@@ -1,9 +1,7 @@
 /**
  * The total size of a DataNode's chunks and shards. Summing a large index takes minutes on a cold hard disk, so each transaction
  * that changes the totals also stores them.
- *
- * Releases before 0.8.0 do not update the stored totals. But every start adds an incarnation to the disk (P33), so the totals
- * name the last incarnation, and are counted again if it differs. That happens in steps, while the DataNode serves requests.
+ * If none are stored, they are counted in steps, while the DataNode serves requests.
  */
 import type { Database } from "../sqlite/sqlite.ts";
 import { isCount } from "../stored-values.ts";
@@ -68,17 +66,17 @@ export class ChunkCounter {
     this.#sql = { ...statements(database), meta, putMeta };
   }
 
-  /** The stored totals, unless they are damaged or were not kept up to date by this incarnation. */
-  load(incarnation: string): ChunkTotals {
-    const [writer, countedThrough = "", ...counts] = String(this.#sql.meta.row(META_NAME)?.[0]).split(" ");
+  /** The stored totals, unless they are damaged or missing. */
+  load(): ChunkTotals {
+    const [countedThrough = "", ...counts] = String(this.#sql.meta.row(META_NAME)?.[0]).split(" ");
     const [chunkBytes = -1, shards = -1, shardBytes = -1] = counts.map(Number);
-    if (writer !== incarnation || !isCount(chunkBytes) || !isCount(shards) || !isCount(shardBytes)) return UNCOUNTED;
+    if (!isCount(chunkBytes) || !isCount(shards) || !isCount(shardBytes)) return UNCOUNTED;
     return { countedThrough, chunkBytes, shards, shardBytes };
   }
 
   /** Must run within a transaction. */
-  save(incarnation: string, { countedThrough, chunkBytes, shards, shardBytes }: ChunkTotals): void {
-    this.#sql.putMeta.run(META_NAME, [incarnation, countedThrough, chunkBytes, shards, shardBytes].join(" "));
+  save({ countedThrough, chunkBytes, shards, shardBytes }: ChunkTotals): void {
+    this.#sql.putMeta.run(META_NAME, [countedThrough, chunkBytes, shards, shardBytes].join(" "));
   }
 
   /** Adds the next rows to the totals. */

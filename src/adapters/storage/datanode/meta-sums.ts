@@ -1,6 +1,6 @@
 /**
  * Checksums of the values in `meta` on which the protocol relies, and of the table `erasures`. Each is a row `sum-NAME` of
- * `meta`. Triggers delete it when any release changes the value, and the DataNode adds it again soon afterwards.
+ * `meta`. Triggers delete it when the value changes, and the DataNode adds it again soon afterwards.
  */
 import { type Database, damaged, type SqlValue } from "../sqlite/sqlite.ts";
 import { sumOfRows } from "../sqlite/table-sums.ts";
@@ -25,18 +25,6 @@ const VITAL = [
 ];
 const SUMMED = [...VITAL, "indexed", "chosen"];
 
-const TRIGGERS = Object.entries({ insert: "new", update: "old", delete: "old" })
-  .map(
-    ([change, row]) => `
-      CREATE TRIGGER IF NOT EXISTS unsum_meta_${change} AFTER ${change} ON meta BEGIN
-        DELETE FROM meta WHERE name = 'sum-' || ${row}.name;
-      END;
-      CREATE TRIGGER IF NOT EXISTS unsum_erasures_${change} AFTER ${change} ON erasures BEGIN
-        DELETE FROM meta WHERE name = 'sum-erasures';
-      END;`,
-  )
-  .join("");
-
 export const sumName = (name: string): string => `sum-${name}`;
 
 /** A checksum is stored twice, so that damage of the checksum does not condemn an intact value. */
@@ -50,7 +38,6 @@ export function contradicts(sum: unknown, rows: Rows): boolean {
 export class MetaSums {
   readonly #database: Database;
   readonly #sql: NodeStatements;
-  #hasTriggers = false;
 
   constructor(database: Database, sql: NodeStatements) {
     this.#database = database;
@@ -73,10 +60,8 @@ export class MetaSums {
     if (missing.length === 0) return;
     const database = this.#database;
     database.transaction(() => {
-      if (!this.#hasTriggers) database.exec(TRIGGERS);
       for (const name of missing) this.#sql.putMeta.run(sumName(name), sumOfRows(this.#rowsOf(name)).repeat(2));
     }, database.pageBytes);
-    this.#hasTriggers = true;
   }
 
   #sumOf(name: string): SqlValue | undefined {

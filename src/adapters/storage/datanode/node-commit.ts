@@ -110,7 +110,7 @@ export class NodeCommit implements RowTransaction<VersionRow> {
     for (const { shard, sizeBytes } of writes.shards ?? []) this.#setShard(shard, sizeBytes);
     for (const shard of writes.droppedShards ?? []) this.#setShard(shard, undefined);
     meta.write(writes);
-    if (this.growth.length > 0) counter.save(meta.incarnation, this.totals);
+    if (this.growth.length > 0) counter.save(this.totals);
   }
 
   #count(name: ChunkId, chunkBytes: number): void {

@@ -4,7 +4,6 @@
  */
 
 import { QdfsError } from "../../../core/base/errors.ts";
-import { storeLevelOf } from "../../../core/cluster/levels/store-level.ts";
 import { withIncarnation } from "../../../core/cluster/map/lineage.ts";
 import type { DiskState, NodeWrites } from "../../../core/datanode-ports.ts";
 import { mapCodec } from "../../../core/wire/codec.ts";
@@ -60,18 +59,9 @@ export class NodeMeta {
     return this.#committed;
   }
 
-  /** The ID of the last incarnation, or "" if there is none. */
-  get incarnation(): string {
-    return this.#committed.incarnations.at(-1)?.id ?? "";
-  }
-
-  /** `alongside` runs in the same transaction. */
-  addIncarnation(id: string, from: number, alongside: () => void): void {
+  addIncarnation(id: string, from: number): void {
     const incarnations = withIncarnation(this.#committed.incarnations, id, from);
-    const write = (): void => {
-      this.#sql.putMeta.run("runs", incarnationsText(incarnations));
-      alongside();
-    };
+    const write = (): unknown => this.#sql.putMeta.run("runs", incarnationsText(incarnations));
     this.#database.withReserve(() => this.#database.transaction(write, this.#database.pageBytes));
     this.#database.syncNow();
     this.#committed = { ...this.#committed, incarnations };
@@ -86,10 +76,7 @@ export class NodeMeta {
   write(writes: NodeWrites): void {
     const { incarnations, unloggedCommits, clockJumpMs, clockSteps } = diskStateAfter(this.#committed, writes);
     if (writes.ceiling !== undefined) this.#sql.putMeta.run("ceiling", writes.ceiling);
-    if (writes.map !== undefined) {
-      this.#sql.putMeta.run("map", mapCodec.encode(writes.map));
-      this.#database.markStoreLevel(storeLevelOf(writes.map));
-    }
+    if (writes.map !== undefined) this.#sql.putMeta.run("map", mapCodec.encode(writes.map));
     if (writes.followed !== undefined) {
       this.#sql.putMeta.run("followed", followedText(writes.followed));
       this.#sql.putMeta.run("recovery", recoveryText(writes.followed));

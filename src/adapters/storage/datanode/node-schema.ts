@@ -13,6 +13,51 @@ import type { Path } from "../../../core/base/ids.ts";
 import type { Database, SqlValue } from "../sqlite/sqlite.ts";
 import { typedQuery } from "./typed-rows.ts";
 
+/** The key in the `meta` table that stores the number of files in the `paths` table. */
+export const INDEXED_FILES = "indexed-files";
+
+/**
+ * The first trigger deletes a row's entry in `paths` together with the row, also one that an unfinished fold has left above
+ * `indexed`. The others count the files in `paths`, so that a start need not read the whole table. REPLACE fires no delete trigger.
+ */
+export const PATH_INDEX_TRIGGERS = `
+  CREATE TRIGGER IF NOT EXISTS unindex AFTER DELETE ON accepted BEGIN
+    DELETE FROM paths WHERE path = old.path AND sequence = old.sequence;
+  END;
+  INSERT INTO meta SELECT '${INDEXED_FILES}', (SELECT count(DISTINCT path) FROM paths)
+  WHERE NOT EXISTS (SELECT 1 FROM meta WHERE name = '${INDEXED_FILES}');
+  CREATE TRIGGER IF NOT EXISTS count_file BEFORE INSERT ON paths
+  WHEN NOT EXISTS (SELECT 1 FROM paths WHERE path = new.path) BEGIN
+    UPDATE meta SET value = value + 1 WHERE name = '${INDEXED_FILES}';
+  END;
+  CREATE TRIGGER IF NOT EXISTS uncount_file AFTER DELETE ON paths
+  WHEN NOT EXISTS (SELECT 1 FROM paths WHERE path = old.path) BEGIN
+    UPDATE meta SET value = value - 1 WHERE name = '${INDEXED_FILES}';
+  END;`;
+
+/** The checksums of rows (row-sums.ts). The triggers delete them when their row changes. */
+export const SUM_TABLE = `
+  CREATE TABLE IF NOT EXISTS sums (sequence INTEGER PRIMARY KEY, path INTEGER, vote INTEGER, head INTEGER, own INTEGER) STRICT;
+  CREATE TRIGGER IF NOT EXISTS unsum_deleted AFTER DELETE ON accepted BEGIN
+    DELETE FROM sums WHERE sequence = old.sequence;
+  END;
+  CREATE TRIGGER IF NOT EXISTS unsum_changed AFTER UPDATE ON accepted WHEN old.head != new.head OR old.random != new.random BEGIN
+    DELETE FROM sums WHERE sequence = old.sequence;
+  END;`;
+
+/** These triggers delete the checksum of a value that changes (meta-sums.ts). */
+const META_SUM_TRIGGERS = Object.entries({ insert: "new", update: "old", delete: "old" })
+  .map(
+    ([change, row]) => `
+      CREATE TRIGGER IF NOT EXISTS unsum_meta_${change} AFTER ${change} ON meta BEGIN
+        DELETE FROM meta WHERE name = 'sum-' || ${row}.name;
+      END;
+      CREATE TRIGGER IF NOT EXISTS unsum_erasures_${change} AFTER ${change} ON erasures BEGIN
+        DELETE FROM meta WHERE name = 'sum-erasures';
+      END;`,
+  )
+  .join("");
+
 export const NODE_MIGRATIONS = [
   `
   CREATE TABLE accepted (
@@ -68,6 +113,23 @@ export const NODE_MIGRATIONS = [
   DROP TABLE doomed;
   ALTER TABLE owned RENAME TO chunks;
   ALTER TABLE marked RENAME TO doomed;
+  `,
+  // A database of format 4 may have any of these tables. Its totals may be outdated, and its index of the trash may lack sizes, so
+  // they are computed again.
+  `
+  CREATE TABLE IF NOT EXISTS stripes (
+    chunk TEXT PRIMARY KEY,
+    copy INTEGER NOT NULL,
+    recorded INTEGER NOT NULL,
+    stripe BLOB NOT NULL
+  ) STRICT, WITHOUT ROWID;
+  CREATE TABLE IF NOT EXISTS shards (shard TEXT PRIMARY KEY, size INTEGER NOT NULL) STRICT, WITHOUT ROWID;
+  CREATE TABLE IF NOT EXISTS hints (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
+  ${PATH_INDEX_TRIGGERS}
+  ${SUM_TABLE}
+  ${META_SUM_TRIGGERS}
+  DELETE FROM meta WHERE name = 'totals';
+  DELETE FROM hints WHERE key GLOB 'trash *' AND (SELECT 1 FROM hints WHERE key GLOB 'trash file *' AND value NOT GLOB '* * * *');
   `,
 ];
 

@@ -53,9 +53,9 @@ import { MetaSums } from "./meta-sums.ts";
 import { NodeCommit, type NodeTables, type Totals } from "./node-commit.ts";
 import { NodeMeta } from "./node-meta.ts";
 import { NODE_MIGRATIONS, type NodeStatements, nodeStatements } from "./node-schema.ts";
-import { PATH_INDEX_TRIGGERS, PathIndex } from "./path-index.ts";
+import { PathIndex } from "./path-index.ts";
 import { type CachedRegister, RegisterCache } from "./register-cache.ts";
-import { STRIPE_TABLES, StripeTables } from "./stripe-tables.ts";
+import { StripeTables } from "./stripe-tables.ts";
 import { SumTable } from "./sum-table.ts";
 import { type VerifiedRow, VerifiedRows } from "./verified-rows.ts";
 
@@ -104,7 +104,6 @@ export const DATABASE_OPTIONS: DatabaseOptions = {
   pageBytes: LARGE_PAGE_BYTES,
   shrinks: true,
   migrations: NODE_MIGRATIONS,
-  additions: STRIPE_TABLES + PATH_INDEX_TRIGGERS,
 };
 
 export class SqliteNodeStore implements NodeStore {
@@ -219,7 +218,7 @@ export class SqliteNodeStore implements NodeStore {
       sequence,
       oldest,
       files: this.#index.countFiles(),
-      ...this.#tables.counter.load(this.#meta.incarnation),
+      ...this.#tables.counter.load(),
     };
     this.#care = new DatabaseCare(
       {
@@ -380,7 +379,6 @@ export class SqliteNodeStore implements NodeStore {
     const logBytes = logBytesOf(writes, this.#database.pageBytes);
     if (this.#database.isCheckpointDue(this.#dueBytes - logBytes)) this.#database.expectCheckpoint();
     try {
-      this.#tables.hints.createFor(writes.hints);
       this.#index.transaction(() => {
         if (saving) this.#sql.putMeta.run("chosen", this.#marks.text());
         commit.write();
@@ -549,7 +547,7 @@ export class SqliteNodeStore implements NodeStore {
   }
 
   addIncarnation(incarnation: string, from: number): void {
-    this.#meta.addIncarnation(incarnation, from, () => this.#tables.counter.save(incarnation, this.#totals));
+    this.#meta.addIncarnation(incarnation, from);
   }
 
   get commits(): number {
@@ -767,7 +765,7 @@ export class SqliteNodeStore implements NodeStore {
 
   #saveTotals(): void {
     this.#hasUnsavedTotals = false; // if the disk is full, the next start counts this part again
-    this.#database.transaction(() => this.#tables.counter.save(this.#meta.incarnation, this.#totals), this.#database.pageBytes);
+    this.#database.transaction(() => this.#tables.counter.save(this.#totals), this.#database.pageBytes);
   }
 
   #saveMarks(): void {

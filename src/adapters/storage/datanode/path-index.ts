@@ -23,6 +23,7 @@ import { JournaledMap } from "../journaled-map.ts";
 import type { Database } from "../sqlite/sqlite.ts";
 import { storedCount } from "../stored-values.ts";
 import type { KnownDamage } from "./known-damage.ts";
+import { INDEXED_FILES, PATH_INDEX_TRIGGERS } from "./node-schema.ts";
 import { PathFilter } from "./path-filter.ts";
 import { PathNeighbours } from "./path-neighbours.ts";
 import { setTableAside } from "./set-aside-tables.ts";
@@ -31,9 +32,7 @@ import type { VerifiedRow, VerifiedRows } from "./verified-rows.ts";
 
 /** The key in the `meta` table that stores the sequence up to which rows are in the `paths` table. */
 const INDEXED = "indexed";
-/** The key in the `meta` table that stores the number of files in the `paths` table. */
-const INDEXED_FILES = "indexed-files";
-/** The same for `rebuilt_paths`, during a rebuild. */
+/** The key in the `meta` table that stores the number of files in `rebuilt_paths`, during a rebuild. */
 const REBUILT_FILES = "rebuilt-files";
 /** With this many files whose entries are known to be missing, no entry of the table is believed. */
 const UNINDEXED_MAX = 16_384;
@@ -55,26 +54,6 @@ const TRIMMED_PORTIONS = 32;
 const FILTER_STEP_PATHS = 2_048;
 /** Approximate size of a table row, including its share of a half-full page. */
 const ROW_BYTES = 128;
-
-/**
- * These are triggers so that they also work in releases before 0.4.0. The first deletes a row's entry in `paths` together with
- * the row, because those releases do not expect the entries that an unfinished fold has left above `indexed`. The others count
- * the files in `paths`, so that a start need not read the whole table. REPLACE fires no delete trigger.
- */
-export const PATH_INDEX_TRIGGERS = `
-  CREATE TRIGGER IF NOT EXISTS unindex AFTER DELETE ON accepted BEGIN
-    DELETE FROM paths WHERE path = old.path AND sequence = old.sequence;
-  END;
-  INSERT INTO meta SELECT '${INDEXED_FILES}', (SELECT count(DISTINCT path) FROM paths)
-  WHERE NOT EXISTS (SELECT 1 FROM meta WHERE name = '${INDEXED_FILES}');
-  CREATE TRIGGER IF NOT EXISTS count_file BEFORE INSERT ON paths
-  WHEN NOT EXISTS (SELECT 1 FROM paths WHERE path = new.path) BEGIN
-    UPDATE meta SET value = value + 1 WHERE name = '${INDEXED_FILES}';
-  END;
-  CREATE TRIGGER IF NOT EXISTS uncount_file AFTER DELETE ON paths
-  WHEN NOT EXISTS (SELECT 1 FROM paths WHERE path = old.path) BEGIN
-    UPDATE meta SET value = value - 1 WHERE name = '${INDEXED_FILES}';
-  END;`;
 
 /** A rebuild reads the rows in order. These temporary triggers pass on what changes behind it, and count the files. */
 const BEGIN_REBUILD = `

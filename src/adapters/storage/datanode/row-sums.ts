@@ -1,20 +1,9 @@
 /**
- * The checksums of the rows of `accepted`. They have a table of their own, and never leave this disk. So earlier releases need
- * not know them: the triggers remove a row's checksums when any release changes it, and a row without checksums is unchecked.
- * Inline content is covered by the checksum in its head.
+ * The checksums of the rows of `accepted`. They have a table of their own, and never leave this disk. A row without checksums is
+ * unchecked. Inline content is covered by the checksum in its head.
  */
 import { xxHash3, xxHash32 } from "../../../core/base/xxhash.ts";
 import { isCount } from "../stored-values.ts";
-
-/** The table is created when it is first needed, so that a start needs no space for it. */
-export const SUM_TABLE = `
-  CREATE TABLE IF NOT EXISTS sums (sequence INTEGER PRIMARY KEY, path INTEGER, vote INTEGER, head INTEGER, own INTEGER) STRICT;
-  CREATE TRIGGER IF NOT EXISTS unsum_deleted AFTER DELETE ON accepted BEGIN
-    DELETE FROM sums WHERE sequence = old.sequence;
-  END;
-  CREATE TRIGGER IF NOT EXISTS unsum_changed AFTER UPDATE ON accepted WHEN old.head != new.head OR old.random != new.random BEGIN
-    DELETE FROM sums WHERE sequence = old.sequence;
-  END;`;
 
 /** The columns of `accepted` in their order. Further ones are ignored. */
 export type SummedRow = readonly [

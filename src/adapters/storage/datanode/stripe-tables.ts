@@ -1,7 +1,4 @@
-/**
- * The tables of node.db for erasure coding. They are not among the migrations: while they are empty, an older program can use the
- * database, and before they are filled, the store level bars it (P45).
- */
+/** The tables of node.db for erasure coding. node-schema.ts defines their format. */
 import { isOperatingFailure } from "../../../core/base/errors.ts";
 import type { ChunkId } from "../../../core/base/ids.ts";
 import type { ShardRow, StripeRow } from "../../../core/datanode-ports.ts";
@@ -9,16 +6,6 @@ import { codecOf } from "../../../core/wire/codec.ts";
 import { isValidStripe, type ShardName } from "../../../core/wire/stripe.ts";
 import type { Database } from "../sqlite/sqlite.ts";
 import { typedQuery } from "./typed-rows.ts";
-
-export const STRIPE_TABLES = `
-  CREATE TABLE IF NOT EXISTS stripes (
-    chunk TEXT PRIMARY KEY,
-    copy INTEGER NOT NULL,
-    recorded INTEGER NOT NULL,
-    stripe BLOB NOT NULL
-  ) STRICT, WITHOUT ROWID;
-  CREATE TABLE IF NOT EXISTS shards (shard TEXT PRIMARY KEY, size INTEGER NOT NULL) STRICT, WITHOUT ROWID;
-`;
 
 const stripeCodec = codecOf("Stripe");
 

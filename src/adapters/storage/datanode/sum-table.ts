@@ -5,8 +5,8 @@
 import { BEFORE_ALL_ROWS } from "../../../core/datanode-ports.ts";
 import type { Database } from "../sqlite/sqlite.ts";
 import type { KnownDamage } from "./known-damage.ts";
-import type { NodeStatements } from "./node-schema.ts";
-import { areIntact, SUM_TABLE, type SummedRow, type Sums, sumsOf } from "./row-sums.ts";
+import { type NodeStatements, SUM_TABLE } from "./node-schema.ts";
+import { areIntact, type SummedRow, type Sums, sumsOf } from "./row-sums.ts";
 import { setTableAside } from "./set-aside-tables.ts";
 
 /** The key in `meta` of the sequence up to which all rows have got their checksums. */
@@ -37,7 +37,7 @@ export class SumTable {
   readonly #damage: KnownDamage;
   readonly #meta: NodeStatements;
   readonly #unsaved = new Map<number, Sums>();
-  #sql: ReturnType<typeof statements> | undefined;
+  readonly #sql: ReturnType<typeof statements>;
   /** The rows up to this sequence have got their checksums. */
   through: number;
 
@@ -45,8 +45,8 @@ export class SumTable {
     this.#database = database;
     this.#damage = damage;
     this.#meta = sql;
-    if (sql.rootPage.row("sums") !== undefined) this.#sql = statements(database);
-    const through = this.#sql && sql.meta.row(SUMMED)?.[0];
+    this.#sql = statements(database);
+    const through = sql.meta.row(SUMMED)?.[0];
     this.through = typeof through === "number" ? through : BEFORE_ALL_ROWS;
   }
 
@@ -57,17 +57,17 @@ export class SumTable {
 
   /** Stored checksums are deleted with their row, so they prove that it should exist. */
   stored(sequence: number): Sums | undefined {
-    const sums = this.#damage.attempt("tables", () => this.#sql?.get.row(sequence));
+    const sums = this.#damage.attempt("tables", () => this.#sql.get.row(sequence));
     return areIntact(sequence, sums) ? sums : undefined;
   }
 
   sequencesAfter(sequence: number): readonly number[] {
-    return this.#damage.attempt("tables", () => this.#sql?.after.rows(sequence).flat()) ?? [];
+    return this.#damage.attempt("tables", () => this.#sql.after.rows(sequence).flat()) ?? [];
   }
 
   /** The highest sequence with stored checksums. It must not be used again, even if its row is lost (P19). */
   get last(): number | undefined {
-    const last = this.#damage.attempt("tables", () => this.#sql?.last.row()?.[0]) ?? 0;
+    const last = this.#damage.attempt("tables", () => this.#sql.last.row()?.[0]) ?? 0;
     return this.stored(last) && last;
   }
 
@@ -90,8 +90,6 @@ export class SumTable {
   save(): void {
     if (this.#unsaved.size === 0) return;
     const database = this.#database;
-    if (this.#sql === undefined) database.transaction(() => database.exec(SUM_TABLE), 3 * database.pageBytes);
-    this.#sql ??= statements(database);
     const { put } = this.#sql;
     const write = (): void => {
       const count = INSERT_ROWS * COLUMNS;

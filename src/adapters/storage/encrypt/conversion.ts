@@ -20,10 +20,9 @@ import { moveFileNow } from "../files/move-file.ts";
 import { SEAL_BYTES, type SealingKey } from "../files/sealing-key.ts";
 import { withDamageAdvice } from "../salvage-advice.ts";
 import { logFileBytes } from "../sqlite/copy-guard.ts";
-import { withReadOnly } from "../sqlite/read-only.ts";
 import { needsReplacing, setAsideDatabase } from "../sqlite/replaceable.ts";
-import { encryptDatabase, removeUnfinishedRewrite, withDatabase } from "../sqlite/rewrite.ts";
-import { inspectDatabase, QUICK_CHECK_BYTES_MAX, storageFailure } from "../sqlite/sqlite.ts";
+import { encryptDatabase, removeUnfinishedRewrite, usedBytesIn, withDatabase } from "../sqlite/rewrite.ts";
+import { inspectDatabase, QUICK_CHECK_BYTES_MAX } from "../sqlite/sqlite.ts";
 import { DATABASES, type Entry, filesAt, foldersOf, quarantinedChunk, type StoredDatabase, UNREAD } from "./contents.ts";
 import { FILES_AT_ONCE, linkTargetOf, sealInPlace, UnreadableFile } from "./seal-in-place.ts";
 
@@ -270,12 +269,9 @@ function isPlainDatabase(path: string): boolean {
 /** The size without free pages, or that of the file if it is damaged. `prepare` reports the damage. */
 function usedBytesOf(path: string): number {
   try {
-    return withReadOnly(path, undefined, (connection) => {
-      const count = (pragma: string): number => Number(connection.pragma(pragma, { simple: true }));
-      return (count("page_count") - count("freelist_count")) * count("page_size");
-    });
+    return usedBytesIn(path, undefined);
   } catch (error) {
-    if (!needsReplacing(storageFailure(error, path))) throw storageFailure(error, path);
+    if (!needsReplacing(error)) throw error;
     return statSync(path).size;
   }
 }

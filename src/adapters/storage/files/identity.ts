@@ -7,6 +7,7 @@ import { QdfsError } from "../../../core/base/errors.ts";
 import { parseJson } from "../../../core/base/json.ts";
 import { KEY_IN_VARIABLE, KMS_VARIABLE } from "../../../core/base/minio-kms-key.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
+import { STORE_LEVEL } from "../../../core/cluster/levels/store-level.ts";
 import { systemCode } from "./file-failure.ts";
 import { replaceSmallFile } from "./small-file.ts";
 
@@ -35,11 +36,10 @@ export interface StoredIdentity extends Identity {
   readonly encrypting?: Encrypting | undefined;
 }
 
-/** Versions that do not support encryption must refuse an encrypted directory. */
-const FORMAT_PLAIN = 1;
-const FORMAT_ENCRYPTED = 2;
-/** No version may serve a directory that is partly encrypted. */
-const FORMAT_ENCRYPTING = 3;
+/** The field `format` is one of these states, plus 100 times the store level of the program that has written it. */
+const [PLAIN, ENCRYPTED, ENCRYPTING] = [1, 2, 3];
+const FORMATS_PER_LEVEL = 100;
+const LEVEL_MARK = STORE_LEVEL * FORMATS_PER_LEVEL;
 /** Messages carry node numbers in 32 bits. */
 const NODE_MAX = 2 ** 32 - 1;
 const FILE = "identity.json";
@@ -61,6 +61,20 @@ export function readIdentity(directory: string): Identity | undefined {
 
 /** Like `readIdentity`, but accepts a partly encrypted directory. */
 export function readStoredIdentity(directory: string): StoredIdentity | undefined {
+  return readIdentityFile(directory)?.identity;
+}
+
+/** Whether programs of earlier store levels refuse the directory. `writeIdentity` marks it. */
+export function isMarked(directory: string): boolean {
+  return readIdentityFile(directory)?.isMarked ?? false;
+}
+
+interface ParsedIdentity {
+  readonly identity: StoredIdentity;
+  readonly isMarked: boolean;
+}
+
+function readIdentityFile(directory: string): ParsedIdentity | undefined {
   const path = join(directory, FILE);
   let text: string;
   try {
@@ -73,12 +87,13 @@ export function readStoredIdentity(directory: string): StoredIdentity | undefine
 }
 
 export function writeIdentity(directory: string, identity: StoredIdentity): void {
-  replaceSmallFile(directory, FILE, `${JSON.stringify({ format: formatOf(identity), ...identity }, null, 2)}\n`, 0o644);
+  const format = LEVEL_MARK + stateOf(identity);
+  replaceSmallFile(directory, FILE, `${JSON.stringify({ format, ...identity }, null, 2)}\n`, 0o644);
 }
 
-function formatOf({ dataKey, encrypting }: StoredIdentity): number {
-  if (dataKey === undefined) return FORMAT_PLAIN;
-  return encrypting === undefined ? FORMAT_ENCRYPTED : FORMAT_ENCRYPTING;
+function stateOf({ dataKey, encrypting }: StoredIdentity): number {
+  if (dataKey === undefined) return PLAIN;
+  return encrypting === undefined ? ENCRYPTED : ENCRYPTING;
 }
 
 const IdentityFile = v.object({
@@ -90,19 +105,27 @@ const IdentityFile = v.object({
   dataKey: v.optional(v.string()),
   encrypting: v.optional(v.object({ directories: v.array(v.string()), keyFile: v.string() })),
 });
-const NewerIdentity = v.object({ format: v.pipe(v.number(), v.gtValue(FORMAT_ENCRYPTING)) });
+const NewerIdentity = v.object({ format: v.pipe(v.number(), v.gtValue(LEVEL_MARK + ENCRYPTING)) });
 
-function parseIdentity(path: string, text: string): StoredIdentity {
+function parseIdentity(path: string, text: string): ParsedIdentity {
   const damaged = () => new QdfsError("DATA_DIR_UNUSABLE", `${path} is damaged`, { path });
   const parsed = parseJson(text);
   if (v.is(NewerIdentity, parsed)) {
     const { format } = parsed;
-    const message = `${path} has format ${format} of a newer qdfs; this version supports formats up to ${FORMAT_ENCRYPTING}`;
+    const message = `${path} has format ${format} of a newer qdfs; this version supports formats up to ${LEVEL_MARK + ENCRYPTING}`;
     throw new QdfsError("DATA_DIR_UNUSABLE", message, { path, format });
   }
   if (!v.is(IdentityFile, parsed)) throw damaged();
   const { format, role, clusterId, node, diskId, dataKey, encrypting } = parsed;
-  if (format !== formatOf(parsed) || (encrypting && dataKey === undefined)) throw damaged();
+  if (format % FORMATS_PER_LEVEL !== stateOf(parsed) || (encrypting && dataKey === undefined)) throw damaged();
   if (role === "datanode" ? (clusterId === "") !== (node === 0) : node !== 0) throw damaged();
-  return { role, clusterId, node, diskId, ...(dataKey !== undefined && { dataKey }), ...(encrypting && { encrypting }) };
+  const identity = {
+    role,
+    clusterId,
+    node,
+    diskId,
+    ...(dataKey !== undefined && { dataKey }),
+    ...(encrypting && { encrypting }),
+  };
+  return { identity, isMarked: format > LEVEL_MARK };
 }

@@ -106,7 +106,7 @@ export class PageScan {
     return map === this.#lockPage ? map + 1 : map;
   }
 
-  /** What the pointer map says about a page, or 0. Databases from before 0.5.0 have no map, and a table's root in page 2. */
+  /** What the pointer map says about a page, or 0. Databases that cannot shrink have no map, and a table's root in page 2. */
   #mappedType(page: number): number {
     const number = this.#mapPageOf(page);
     if (this.#map?.number !== number) {

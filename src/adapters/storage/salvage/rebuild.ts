@@ -1,7 +1,6 @@
 /** Fills a new database from a damaged one, and finds out what is lost. It changes no file of the store. */
 import { existsSync } from "node:fs";
 import { formatCount } from "../../../core/base/units.ts";
-import { storeLevelOf } from "../../../core/cluster/levels/store-level.ts";
 import { roleForRegister } from "../../../core/register/holdings.ts";
 import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
 import type { DataDir } from "../data-dir.ts";
@@ -40,8 +39,6 @@ export interface Rebuilt {
   /** The reasons for which the list of losses may be incomplete. */
   readonly unknown: string[];
   readonly notes: string[];
-  /** Undefined if the cluster map is lost. */
-  readonly storeLevel: number | undefined;
 }
 
 export async function rebuild(parts: RebuildParts): Promise<Rebuilt> {
@@ -86,7 +83,7 @@ export async function rebuild(parts: RebuildParts): Promise<Rebuilt> {
     notes.push(
       "A SuperNode's directory was not given with --supernode-dir. If its listings show lost files, stop it, and delete its catalogue.db and catalogue.db-wal",
     );
-  return { records: copier.records, losses, hasLostSettings, unknown, notes, storeLevel: map && storeLevelOf(map) };
+  return { records: copier.records, losses, hasLostSettings, unknown, notes };
 }
 
 async function scanAll(

@@ -1,7 +1,7 @@
 /**
  * Puts a salvaged database in the place of the original. That takes several steps, and the old log must never lie beside the new
  * database. So the plan is stored first, and node.db is the first file to leave and the last to arrive. While it is missing, no
- * release starts, and the next salvage completes the plan. While it exists, a stored plan means nothing.
+ * server starts, and the next salvage completes the plan. While it exists, a stored plan means nothing.
  */
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";

@@ -4,7 +4,6 @@
  */
 import { join } from "node:path";
 import { DATABASE_OPTIONS } from "../datanode/node-store.ts";
-import { SUM_TABLE } from "../datanode/row-sums.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { type Connection, type DriverStatement, openConnection } from "../sqlite/driver.ts";
 import { Database, inspectDatabase, type SqlValue } from "../sqlite/sqlite.ts";
@@ -45,7 +44,7 @@ export class Workbench {
       this.#connection.exec(
         `PRAGMA ${name}.journal_mode = OFF; PRAGMA ${name}.synchronous = OFF; PRAGMA ${name}.cache_size = -${cacheKiB}`,
       );
-    this.#connection.exec(`BEGIN; ${SUM_TABLE} ${SCRATCH_TABLES}`);
+    this.#connection.exec(`BEGIN; ${SCRATCH_TABLES}`);
   }
 
   #prepared(sql: string): DriverStatement {
@@ -76,14 +75,9 @@ export class Workbench {
   }
 
   /** Closes and checks the new database. It is not flushed yet. */
-  finish(storeLevel: number): void {
+  finish(): void {
     this.#connection.exec("COMMIT").close();
-    const database = Database.open(this.path, { ...DATABASE_OPTIONS, key: this.#key });
-    try {
-      database.transaction(() => database.markStoreLevel(storeLevel), 0);
-    } finally {
-      database.close();
-    }
+    Database.open(this.path, { ...DATABASE_OPTIONS, key: this.#key }).close(); // this turns its write-ahead log on
     inspectDatabase(this.path, true, this.#key);
   }
 

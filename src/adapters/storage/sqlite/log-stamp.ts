@@ -4,7 +4,7 @@
  *
  * The first and the last transaction of each log write a stamp with two numbers. `serial` grows with every stamp, and `base` is a
  * serial that was durable in the database file by then. So the serial in the database file alone always lies between the two
- * numbers that are read with the log. That also holds after a crash at any moment, and for releases that leave the stamp alone.
+ * numbers that are read with the log. That also holds after a crash at any moment, and for transactions that write no stamp.
  */
 import { existsSync, rmSync } from "node:fs";
 import { systemCode } from "../files/file-failure.ts";
@@ -52,7 +52,7 @@ export function stampWithoutLog(path: string, key: SealingKey | undefined): LogS
   return stampAt(path, key, { withoutLog: true });
 }
 
-/** Releases before 0.9.0 read the database through a hard link, which they leave behind if they are killed. */
+/** An old directory may have a hard link to the database, which would keep its content after a rewrite. */
 function removeOldLink(path: string): void {
   for (const file of [`${path}-alone-wal`, `${path}-alone-shm`, `${path}-alone`]) if (existsSync(file)) rmSync(file);
 }

@@ -91,7 +91,7 @@ export function lostItsLog(path: string): boolean {
   return existsSync(markOf(path)) && !existsSync(`${path}-wal`);
 }
 
-/** Whether a database that has lost its log is known to contain all of it. Releases before 0.8.0 leave an empty mark. */
+/** Whether a database that has lost its log is known to contain all of it. An empty mark proves nothing. */
 export function containsItsLog(path: string, key: SealingKey | undefined): boolean {
   const stamp = stampWithoutLog(path, key);
   return stamp !== undefined && readFileSync(markOf(path), "utf8") === textOf(stamp.serial);

@@ -26,6 +26,7 @@ import { requireClaim } from "../files/held-claims.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { copyEncrypted } from "./driver.ts";
 import { noteMissingLog } from "./missing-log.ts";
+import { withReadOnly } from "./read-only.ts";
 import { Database, type DatabaseOptions, inspectDatabase, storageFailure } from "./sqlite.ts";
 import { forgetWipe } from "./wipe.ts";
 
@@ -43,7 +44,7 @@ export function rewriteDatabase(path: string, options: DatabaseOptions, dryRun: 
     removeUnfinishedRewrite(path);
     noteMissingLog(path, options.key);
     // Closing moves the log of a killed server into the database. That can take space, so it comes before the check for room.
-    const usedBytes = withDatabase(path, options, (database) => database.usedBytes());
+    const usedBytes = dryRun ? usedBytesIn(path, options.key) : withDatabase(path, options, (database) => database.usedBytes());
     const beforeBytes = statSync(path).size;
     requireRoom(path, usedBytes);
     if (dryRun) return { beforeBytes, afterBytes: usedBytes };
@@ -67,6 +68,18 @@ export function encryptDatabase(path: string, options: DatabaseOptions & { reado
       throw storageFailure(error, path);
     }
   });
+}
+
+/** The size of a database without its free pages. This neither changes nor converts it. @throws as storageFailure maps them */
+export function usedBytesIn(path: string, key: SealingKey | undefined): number {
+  try {
+    return withReadOnly(path, key, (connection) => {
+      const count = (pragma: string): number => Number(connection.pragma(pragma, { simple: true }));
+      return (count("page_count") - count("freelist_count")) * count("page_size");
+    });
+  } catch (error) {
+    throw storageFailure(error, path);
+  }
 }
 
 /** `fill` writes a database into an empty file, which `options` must then open. */

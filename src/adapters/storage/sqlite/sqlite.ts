@@ -81,8 +81,6 @@ export interface DatabaseOptions {
   readonly shrinks?: boolean;
   /** Entry i brings a database from format i to i + 1. There is no way back. Never change an entry that was released. */
   readonly migrations: readonly string[];
-  /** SQL that creates further tables if they do not exist. Older releases ignore these tables, so the format number stays. */
-  readonly additions?: string;
   /** The encryption key; undefined if the database is unencrypted. */
   readonly key?: SealingKey | undefined;
   /** A monotonic clock. The default is that of the process. */
@@ -96,7 +94,7 @@ const SHRINK_STEP = { bytesMax: 4 * MIB, msMax: 25, pagesAtOnce: 8 } as const;
 
 const SYNCHRONOUS_LEVEL = { NORMAL: 1, FULL: 2 } as const;
 
-/** `PRAGMA user_version` is the format of the tables, plus this many times the store level of the map in the database (P45). */
+/** `PRAGMA user_version` is the format of the tables, plus this many times the store level of the program that has opened it. */
 const FORMATS_PER_LEVEL = 100;
 
 /** The offset of the header bytes that say whether a database uses a write-ahead log (www.sqlite.org/fileformat2.html). */
@@ -214,7 +212,7 @@ export class Database {
   }
 
   /**
-   * Opens or creates a database and migrates it to the newest format.
+   * Opens or creates a database and converts it to the newest format, which programs of earlier store levels refuse.
    * @throws QdfsError DATA_DIR_UNUSABLE (damaged, of a newer format, or not writable in the required mode), DATA_DIR_LOCKED,
    * STORAGE_FULL
    */
@@ -236,9 +234,7 @@ export class Database {
       if (version === 0 && options.shrinks) driver.pragma(`auto_vacuum = ${INCREMENTAL}`);
       setModes(driver, path, options.synchronous);
       database = new Database(path, driver, options);
-      database.#migrate(version % FORMATS_PER_LEVEL, options.migrations);
-      const { additions } = options;
-      if (additions !== undefined) database.transaction(() => driver?.exec(additions), 0);
+      database.#migrate(version, options.migrations);
       // Stamps begin with the caller's first transaction, so that merely opening a database writes nothing.
       database.#stampsNext = true;
       database.#endsWithStamp = true;
@@ -433,7 +429,7 @@ export class Database {
   settleLog(volume: Volume["kind"] = volumeOf(this.path).kind): void {
     this.#expectLog(volume !== "local");
     try {
-      if (this.#stamp.serial === 0) this.#endsWithStamp = false; // a database of an earlier release gets its first stamp
+      if (this.#stamp.serial === 0) this.#endsWithStamp = false; // the database gets its first stamp
       this.#checkpointNow("TRUNCATE");
     } catch (error) {
       if (!(error instanceof QdfsError) || error.code !== "STORAGE_FULL") throw error;
@@ -561,14 +557,6 @@ export class Database {
     this.#driver.pragma(`application_id = ${kind}`);
   }
 
-  /** Makes programs that do not know this store level refuse the file. Runs in the transaction that stores the map. */
-  markStoreLevel(level: number): void {
-    if (level === 0) return;
-    const version = userVersionOf(this.#driver);
-    const marked = level * FORMATS_PER_LEVEL + (version % FORMATS_PER_LEVEL);
-    if (marked > version) this.#driver.pragma(`user_version = ${marked}`);
-  }
-
   /**
    * Like `maintain`, but flushes the database on another thread, which takes most of the time. Only for databases opened with
    * NORMAL.
@@ -671,18 +659,14 @@ export class Database {
     this.#file = undefined;
   }
 
-  #migrate(from: number, migrations: readonly string[]): void {
-    for (const [index, sql] of migrations.entries()) {
-      if (index < from) continue;
-      this.transaction(() => {
-        try {
-          this.#driver.exec(sql);
-        } catch (error) {
-          throw schemaFailure(error, this.path);
-        }
-        this.#driver.pragma(`user_version = ${userVersionOf(this.#driver) + 1}`);
-      }, 0);
-    }
+  /** This is one transaction, so a crash leaves the database either as it was or converted. */
+  #migrate(version: number, migrations: readonly string[]): void {
+    const newest = STORE_LEVEL * FORMATS_PER_LEVEL + migrations.length;
+    if (version === newest) return;
+    this.transaction(() => {
+      for (const sql of migrations.slice(version % FORMATS_PER_LEVEL)) this.#driver.exec(sql);
+      this.#driver.pragma(`user_version = ${newest}`);
+    }, 0);
   }
 }
 

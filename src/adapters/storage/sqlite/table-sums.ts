@@ -1,6 +1,6 @@
 /**
- * Checksums of whole tables, for small tables. Triggers delete a checksum when its table changes, so a release that knows no
- * checksums leaves no stale one behind. A table without a checksum is not checked.
+ * Checksums of whole tables, for small tables. Triggers delete a checksum when its table changes, so none is ever stale. A table
+ * without a checksum is not checked.
  */
 import { createHash } from "node:crypto";
 import { type Database, damaged, type Statement } from "./sqlite.ts";

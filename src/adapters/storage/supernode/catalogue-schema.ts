@@ -1,5 +1,5 @@
 /**
- * The format of a SuperNode's catalogue.db (`PRAGMA user_version` 6). The catalogue can be rebuilt from the DataNodes' change
+ * The format of a SuperNode's catalogue.db (format 7). The catalogue can be rebuilt from the DataNodes' change
  * logs, so it may be deleted while the SuperNode is down.
  *
  *   files             one row per file and directory marker (base/register-name.ts), in byte order of path; deleted ones
@@ -12,7 +12,6 @@
  *                     as CatalogueFile in supernode-ports.ts
  *     sequence, steps   its place in the catalogue's own log, and how it got there (catalogue-log.ts); 0 and "": none
  *   files_by_sequence         (sequence)
- *   files_by_directory        only read by releases before 0.4.0; see APPENDED_DIRECTORY_INDEX
  *   directories       every directory that has a file somewhere below
  *     id INTEGER PRIMARY KEY, parent (id; 0 for the root), path UNIQUE ("" is the root; `/a/` is in `/a`)
  *     files, markers, deleted, size, stored    number of files, of markers and of deleted ones below, bytes of the files.
@@ -32,12 +31,11 @@
  * The counters of directories and partitions change in the same transaction as the files. So `du` and `status` are look-ups, and
  * a listing finds subdirectories without scanning them.
  */
-import { Kind } from "../../../core/wire/generated/messages.ts";
 import { type Database, damaged } from "../sqlite/sqlite.ts";
 import { isCount } from "../stored-values.ts";
 import { kindWithSums, matchesListedSum } from "./catalogue-sums.ts";
 
-/** Set in the column `kind` for the old name of a moved file. Earlier releases take such a row for a deleted regular file. */
+/** Set in the column `kind` for the old name of a moved file. */
 export const MOVED_BIT = 0x80;
 
 /** SQL that empties the catalogue, which is then rebuilt from the DataNodes' change logs. */
@@ -101,10 +99,9 @@ export const CATALOGUE_MIGRATIONS = [
   CREATE TABLE log (id TEXT PRIMARY KEY, sequence INTEGER NOT NULL, erased INTEGER NOT NULL) STRICT, WITHOUT ROWID;
   `,
   "CREATE TABLE heard (disk TEXT PRIMARY KEY, run TEXT NOT NULL, commits INTEGER NOT NULL) STRICT, WITHOUT ROWID;",
-];
-
-/** Releases that do not know these tables ignore them, so they can still open the catalogue. */
-export const CATALOGUE_ADDITIONS = `
+  // A catalogue of format 6 may have any of these tables.
+  `
+  DROP INDEX IF EXISTS files_by_directory;
   CREATE TABLE IF NOT EXISTS directory_times (marker TEXT PRIMARY KEY, changed INTEGER NOT NULL) STRICT, WITHOUT ROWID;
   CREATE TABLE IF NOT EXISTS sole_operations (
     sequence INTEGER PRIMARY KEY,
@@ -114,16 +111,7 @@ export const CATALOGUE_ADDITIONS = `
     written INTEGER NOT NULL,
     operation TEXT NOT NULL
   ) STRICT;
-`;
-
-/**
- * Releases before 0.4.0 need an index with this name to list a directory. Ordered by path, it costs a page write for each file
- * with a random name. So an empty catalogue gets one in which new files are appended to their directory. Those releases then list
- * the same entries, but sort the directory for each page. A catalogue that they have filled keeps their index.
- */
-export const APPENDED_DIRECTORY_INDEX = [
-  "DROP INDEX IF EXISTS files_by_directory",
-  "CREATE INDEX files_by_directory ON files (directory, deleted, sequence)",
+  `,
 ];
 
 /** A row of `files` with all columns. */
@@ -165,10 +153,7 @@ export type ListedRow = readonly [
   stamp?: string,
 ];
 const LISTED = "deleted, path, version, size, modified, written, author, checksum, kind, etag";
-/**
- * A file's sole operation, if the parameter is true. Releases before 0.5.0 change `files` alone, and may reuse sequence numbers
- * when they rebuild it. So a row counts only if it was written for the same head.
- */
+/** A file's sole operation, if the parameter is true. An old catalogue may have stale rows, so the head must match. */
 export const SOLE_OPERATION = `iif(?, (
   SELECT operation FROM sole_operations AS sole WHERE sole.sequence = files.sequence AND sole.written = files.written
     AND (sole.configuration, sole.counter, sole.node) = (files.configuration, files.counter, files.node)
@@ -179,13 +164,10 @@ function listedIn(row: FileRow): ListedRow {
   return [deleted, path, version, size, modified, written, author, checksum, kind, etag];
 }
 
-/**
- * The column `kind` with the row's checksums. A link gets none, because early releases compare its whole column. Neither does a
- * row with text that UTF-8 cannot store exactly.
- */
+/** The column `kind` with the row's checksums. A row with text that UTF-8 cannot store exactly gets none. */
 export function summedKind(row: FileRow, soleOperation: string | null): number {
   const [, , directory, configuration, counter, node, partition, , , stored, , , , , kind, old, , sequence, steps] = row;
-  if (kind === Kind.LINK || row.some((value) => typeof value === "string" && !value.isWellFormed())) return kind;
+  if (row.some((value) => typeof value === "string" && !value.isWellFormed())) return kind;
   const rest = [directory, configuration, counter, node, partition, stored, old, sequence, steps, soleOperation];
   return kindWithSums(listedIn(row), rest);
 }

@@ -48,8 +48,6 @@ import { type Count, Counts, type DirectoryPath, directoryOf, sumOf } from "./ca
 import { listPage } from "./catalogue-list.ts";
 import { readNameRows } from "./catalogue-names.ts";
 import {
-  APPENDED_DIRECTORY_INDEX,
-  CATALOGUE_ADDITIONS,
   CATALOGUE_MIGRATIONS,
   catalogueStatements,
   checkedFileRow,
@@ -64,10 +62,7 @@ import { DeletedTotals, isSelected, type Selection } from "./deleted-totals.ts";
 /** Directory ids that the catalogue caches. A directory that was written to is likely to be written to again. */
 const DIRECTORIES_CACHED = 65_536;
 
-/**
- * The column `kind` of a regular file also holds its labels, above the lowest byte. A new column would keep earlier releases from
- * opening the catalogue, whereas they take every kind except that of a link for a regular file.
- */
+/** The column `kind` of a regular file also holds its labels, above the lowest byte. */
 const LABELS_SHIFT = 8;
 
 /** A catalogue up to this size, about 6,000 files, is checked completely when it is opened. */
@@ -109,7 +104,6 @@ export class SqliteCatalogueStore implements CatalogueStore {
       synchronous: "NORMAL",
       pageBytes: SMALL_PAGE_BYTES,
       migrations: CATALOGUE_MIGRATIONS,
-      additions: CATALOGUE_ADDITIONS,
       key,
     });
     try {
@@ -124,7 +118,6 @@ export class SqliteCatalogueStore implements CatalogueStore {
       for (const [disk, run, commits] of this.#database.reading(() => this.#sql.heard.rows()))
         this.allHeard.set(disk, { run, commits: storedCount(commits, "commit count", path) });
       this.wasChecked = this.#database.reading(() => this.#database.usedBytes() <= CHECKED_AT_OPEN_BYTES_MAX && this.#checkAll());
-      if (this.#totals.size === 0) this.#replaceDirectoryIndex();
     } catch (error) {
       this.#database.close();
       throw error;
@@ -156,13 +149,6 @@ export class SqliteCatalogueStore implements CatalogueStore {
       if (codeOf(error) !== "STORAGE_FULL") throw error; // the next check adds them
     }
     return check.isDone;
-  }
-
-  #replaceDirectoryIndex(): void {
-    const replace = (): void => {
-      for (const sql of APPENDED_DIRECTORY_INDEX) this.#database.prepare(sql).run();
-    };
-    this.#database.withReserve(() => this.#database.transaction(replace, 0));
   }
 
   apply(writes: CatalogueWrites): void {

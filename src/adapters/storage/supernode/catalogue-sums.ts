@@ -2,8 +2,8 @@
  * The two checksums of a row of `files`. One covers the columns that listings show, and is verified by every read. The other
  * covers the rest, and is verified by catalogue-check.ts.
  *
- * They are stored in bits 32 to 52 of the column `kind`. Earlier releases ignore these bits, and write rows in which they are 0,
- * which means "unchecked". Each is a weighted sum modulo a prime, so that one flipped bit of a number or character changes it.
+ * They are stored in bits 32 to 52 of the column `kind`. A row in which they are 0 is unchecked. Each is a weighted sum modulo a
+ * prime, so that one flipped bit of a number or character changes it.
  */
 const [LISTED_PRIME, REST_PRIME] = [2039, 1021];
 const [LISTED_UNIT, REST_UNIT] = [2 ** 32, 2 ** 43];

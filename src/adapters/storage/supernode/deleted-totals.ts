@@ -1,7 +1,6 @@
 /**
  * The totals of the deleted files below a directory. Gateways ask for them every few seconds to enforce quotas, and a bucket can
- * have millions of delete markers. So each total is computed by one scan, and then updated with every change. The totals are
- * only in memory, because an older release would not maintain stored ones after a rollback.
+ * have millions of delete markers. So each total is computed by one scan, and then updated with every change.
  */
 import { BoundedCache } from "../../../core/base/memory/bounded-cache.ts";
 import type { CatalogueFile, CatalogueTotals } from "../../../core/supernode-ports.ts";

@@ -5,12 +5,13 @@
  * The file holds a SHA-256 of the rest, a byte of flags, the map's length (32 bits, big-endian), the map and the vote.
  */
 import { createHash } from "node:crypto";
-import { readFileSync, rmSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { codecOf, mapCodec } from "../../../core/wire/codec.ts";
 import type { ClusterMap, StoredVote } from "../../../core/wire/generated/messages.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { fileFailure, systemCode } from "../files/file-failure.ts";
+import { FINGERPRINT_FILE, wasCopied } from "../files/fingerprint.ts";
 import { requireClaim } from "../files/held-claims.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { replaceSmallFile } from "../files/small-file.ts";
@@ -19,6 +20,10 @@ import { storedMap } from "../stored-values.ts";
 export const MAP_COPY = "map.copy";
 const SUM_BYTES = 32;
 const HEADER_BYTES = 5;
+/** The flags. A copy is KEPT if only programs that keep it up to date can serve its directory. */
+const [BACKUP, KEPT] = [1, 2];
+/** A program that copies a directory gives its files new times, in any order. */
+const COPYING_MS = 60_000;
 const voteCodec = codecOf("StoredVote");
 
 export interface MapState {
@@ -35,7 +40,7 @@ const sumOf = (bytes: Uint8Array): Buffer => createHash("sha256").update(bytes).
  */
 export function writeMapCopy(directory: string, key: SealingKey | undefined, { map, vote, isBackup }: MapState): unknown {
   const [header, mapBytes] = [Buffer.alloc(HEADER_BYTES), Buffer.from(mapCodec.encode(map))];
-  header.writeUInt8(Number(isBackup));
+  header.writeUInt8(KEPT | (isBackup ? BACKUP : 0));
   header.writeUInt32BE(mapBytes.length, 1);
   const body = Buffer.concat([header, mapBytes, voteCodec.encode(vote)]);
   const bytes = Buffer.concat([sumOf(body), body]);
@@ -58,7 +63,7 @@ function deleteMapCopy(directory: string): void {
   }
 }
 
-/** Returns undefined if the copy is missing, unreadable or damaged. @throws QdfsError as storedMap */
+/** Returns undefined if the copy is missing, unreadable, damaged or outdated. @throws QdfsError as storedMap */
 export function readMapCopy(directory: string, key: SealingKey | undefined): MapState | undefined {
   const path = join(directory, MAP_COPY);
   let stored: Buffer;
@@ -72,7 +77,17 @@ export function readMapCopy(directory: string, key: SealingKey | undefined): Map
   if (bytes === undefined) return undefined;
   const body = bytes.subarray(SUM_BYTES);
   if (body.length < HEADER_BYTES || !sumOf(body).equals(bytes.subarray(0, SUM_BYTES))) return undefined;
+  const flags = body.readUInt8(0);
+  if ((flags & KEPT) === 0 && hasServedSinceCopy(directory)) return undefined;
   const mapEnd = HEADER_BYTES + body.readUInt32BE(1);
   const map = storedMap(body.subarray(HEADER_BYTES, mapEnd), path);
-  return { map, vote: voteCodec.decode(body.subarray(mapEnd)), isBackup: body[0] === 1 };
+  return { map, vote: voteCodec.decode(body.subarray(mapEnd)), isBackup: (flags & BACKUP) !== 0 };
+}
+
+/** Every SuperNode writes the fingerprint when it begins to serve. One that keeps a copy without KEPT writes that afterwards. */
+function hasServedSinceCopy(directory: string): boolean {
+  const timeOf = (name: string): number => statSync(join(directory, name), { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  const lagMs = timeOf(FINGERPRINT_FILE) - timeOf(MAP_COPY);
+  const isCopied = (): boolean => !existsSync(join(directory, "lock.db")) || wasCopied(directory, "lock.db");
+  return lagMs > 0 && !(lagMs < COPYING_MS && isCopied());
 }

@@ -7,27 +7,12 @@ import { compareProposals, compareTerms, promisedBy } from "../../../core/cluste
 import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { fileFailure } from "../files/file-failure.ts";
-import { FINGERPRINT_FILE, wasCopied } from "../files/fingerprint.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { deleteDatabase, needsReplacing, setAsideDatabase } from "../sqlite/replaceable.ts";
 import { damaged } from "../sqlite/sqlite.ts";
 import { adviseOnLostMap } from "./lost-map-advice.ts";
-import { MAP_COPY, type MapState, readMapCopy } from "./map-copy.ts";
+import { type MapState, readMapCopy } from "./map-copy.ts";
 import { SqliteMapStore } from "./map-store.ts";
-
-/** A program that copies a directory gives its files new times, in any order. */
-const COPYING_MS = 60_000;
-
-/**
- * The copy, unless an earlier release, which does not maintain it, has served since. Every release writes the fingerprint when it
- * begins to serve, and this one then writes the copy again.
- */
-function currentCopy(directory: string, key: SealingKey | undefined): MapState | undefined {
-  const timeOf = (name: string): number => statSync(join(directory, name), { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  const lagMs = timeOf(FINGERPRINT_FILE) - timeOf(MAP_COPY);
-  const isCopied = (): boolean => !existsSync(join(directory, "lock.db")) || wasCopied(directory, "lock.db");
-  return lagMs <= 0 || (lagMs < COPYING_MS && isCopied()) ? readMapCopy(directory, key) : undefined;
-}
 
 function readDatabase(directory: string, key: SealingKey | undefined): MapState | undefined {
   const path = join(directory, "map.db");
@@ -75,7 +60,7 @@ export function withMapAdvice(error: unknown, directory: string): unknown {
 
 /** The map with which the SuperNode of this directory would start. @throws QdfsError as SqliteMapStore */
 export function mapInDirectory(directory: string, key: SealingKey | undefined): ClusterMap | undefined {
-  return intactState(directory, key, currentCopy(directory, key)).state?.map;
+  return intactState(directory, key, readMapCopy(directory, key)).state?.map;
 }
 
 /**
@@ -83,7 +68,7 @@ export function mapInDirectory(directory: string, key: SealingKey | undefined): 
  * @throws QdfsError as SqliteMapStore
  */
 export function repairMap(directory: string, key: SealingKey | undefined): string | undefined {
-  const copy = currentCopy(directory, key);
+  const copy = readMapCopy(directory, key);
   if (copy === undefined) return undefined;
   const { damage } = intactState(directory, key, copy);
   if (damage !== undefined) writeMapDatabase(directory, key, copy);

@@ -76,7 +76,8 @@ export class SalvageCommand extends QdfsCommand {
     await requireStopped([path, ...superPaths]);
     using opened = new DisposableStack();
     const open = async (one: string, role: ServerRole): Promise<DataDir> => {
-      const directory = openDataDir(one, role, realRuntime("warn").random, await keyFilesFor(one, this), { mayBeDamaged: true });
+      const options = { mayBeDamaged: true, dryRun: this.dryRun };
+      const directory = openDataDir(one, role, realRuntime("warn").random, await keyFilesFor(one, this), options);
       return opened.adopt(directory, () => directory.close());
     };
     const dataDir = await open(path, "datanode");

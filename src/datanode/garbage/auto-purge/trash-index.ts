@@ -3,7 +3,7 @@
  * a scan (P60). The index is only a hint: whoever uses an entry reads the file's head.
  *
  * It follows the change log, and commits its position with its entries. So it catches up by itself after a crash, a restored
- * disk, or a time with an older release or without automatic purging.
+ * disk, or a time without automatic purging.
  */
 
 import { Pauses } from "../../../core/base/concurrency/sleep.ts";
@@ -138,30 +138,11 @@ export class TrashIndex {
       const from: string = after;
       const hints = await replica.readBetweenCommits(() => store.hintsAfter(from, PAGE_ENTRIES));
       const files = hints.filter(([key]) => key.startsWith(KEY.file));
-      const rewritten = await this.#completeSizes(files);
-      for (const [key, text] of files) addSize(sizes, key, oldBytesIn(rewritten.has(key) ? rewritten.get(key) : text));
+      for (const [key, text] of files) addSize(sizes, key, oldBytesIn(text));
       after = files.at(-1)?.[0];
       await this.worker.yieldIfDue();
     }
     [this.#sizes, this.#lacksSizes] = [sizes, false];
-  }
-
-  /** Rewrites the hints of release 0.8.0, which lack the size of chunked versions. Returns what it has written. */
-  async #completeSizes(files: readonly (readonly [key: string, text: string])[]): Promise<Hints> {
-    const { replica, store } = this.#parts;
-    const hints: Hints = new Map();
-    for (const [key, text] of files) {
-      if (!/^\d+ [\d,]+ [\d,]*$/.test(text)) continue;
-      await this.worker.yieldIfDue();
-      if (this.worker.isStopped) break;
-      const path = key.slice(KEY.file.length);
-      const bytes = store.register(path)?.head;
-      hints.set(key, `${text} ${(await this.#entriesOf(path, bytes && readableHead(bytes))).chunkedBytes}`);
-    }
-    if (hints.size === 0 || this.worker.isStopped) return new Map();
-    this.#requireRoom();
-    await replica.write({ hints: [...hints] });
-    return hints;
   }
 
   #requireRoom(): void {

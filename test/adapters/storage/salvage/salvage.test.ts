@@ -267,7 +267,7 @@ test.if(LONG)("a nearly full disk is refused, unless the original goes to anothe
 
 test("the database of a newer release or of another disk is refused, but a flipped bit there is repaired", async () => {
   using store = await filled();
-  store.sql("PRAGMA user_version = 9904");
+  store.sql("PRAGMA user_version = 9905");
   await expect(salvaged(store.disk, CONSENT)).rejects.toThrow("newer qdfs");
   store.sql("UPDATE meta SET value = '0123456789abcdef' WHERE name = 'disk'");
   await expect(salvaged(store.disk, CONSENT)).rejects.toThrow("belongs to disk");
@@ -275,21 +275,6 @@ test("the database of a newer release or of another disk is refused, but a flipp
     store.flip(at);
     expect([await salvaged(store.disk), store.affected()]).toMatchObject([NOTHING_LOST, []]);
   }
-});
-
-test.each([5, 6])("a database that has lost its map keeps the mark of store level %d", async (storeLevel) => {
-  using store = await filled("plain", { ...ONLY_DISK, storeLevel });
-  store.sql("DELETE FROM meta WHERE name = 'map'");
-  await salvaged(store.disk, CONSENT);
-  expect(Math.floor(store.sql("PRAGMA user_version")[0][0] / 100)).toBe(storeLevel);
-});
-
-test("a database that has lost both its map and its mark is not marked with a level that only a command may raise", async () => {
-  using store = await filled("plain", { ...ONLY_DISK, storeLevel: 5 });
-  store.sql("DELETE FROM meta WHERE name = 'map'");
-  fs.writeFileSync(store.path, fs.readFileSync(store.path).fill(0, 0, SECTOR));
-  await salvaged(store.disk, CONSENT);
-  expect(Math.floor(store.sql("PRAGMA user_version")[0][0] / 100)).toBe(5);
 });
 
 test("if page 1 and other pages are destroyed, the list of losses is not called complete", async () => {
