@@ -80,7 +80,7 @@ export async function exportStore(client: Client, runtime: Runtime): Promise<Pro
       const value = fieldsOf(entry).get(field);
       if (field === "secret-key") return entry.name === ROOT_USER ? [] : [["secret-key-env", newVariable(entry.name, variables)]];
       const isImplied = field === "absent" || (value === "custom" && field === "public") || isDefault(field, value);
-      return isImplied && field !== "strict" ? [] : [[field, shown]];
+      return isImplied ? [] : [[field, shown]];
     });
   const kinds = Object.keys(NOUNS).map((kind) => {
     const own = entries.filter((entry) => entry.kind === kind).sort((a, b) => (a.name < b.name ? -1 : 1));

@@ -1,6 +1,8 @@
 /** The field `value` of the access log and the audit log, which says what a change has set. Pure. */
+
 import { ignoreFailure } from "../base/errors.ts";
 import { formatExactDuration } from "../base/units.ts";
+import { publicAclsOption } from "../bucket-settings/acl-consent.ts";
 import { decodeSettings } from "../bucket-settings/settings.ts";
 
 /** As in `public=read quota="5 GiB"`. Anything but a plain word is written as JSON, and undefined values are left out. */
@@ -22,8 +24,8 @@ export function summaryOfSettings(bytes: Uint8Array): string | undefined {
       trash: hasNoTrash ? "off" : "on",
       keep: keep?.forMs ? formatExactDuration(keep.forMs) : "off",
       quota: quotaBytes ?? "off",
-      strict: settings.strict ? "on" : undefined,
-      "public-acls": settings.publicAccessBlock?.ignorePublicAcls ? "ignore" : undefined,
+      strict: settings.exemptsWriters ? "off" : undefined,
+      "public-acls": settings.aclConsent && publicAclsOption(settings),
       "leading-slashes": settings.dropsLeadingSlashes ? "drop" : undefined,
       lock: lock && { mode: lock.mode?.slice(0, 20), days: lock.days, years: lock.years },
       lifecycle: settings.lifecycle.length || undefined,

@@ -4,10 +4,10 @@ import type { BucketSettings } from "./settings.ts";
 
 /** The quota and how it is counted, the default retention, and whether a mirror writes the bucket, but not from where. */
 export function shownRules(settings: BucketSettings): Partial<BucketSettings> {
-  const { strict, quotaBytes, objectLock, copyOf, keep, versioned } = settings;
+  const { exemptsWriters, quotaBytes, objectLock, copyOf, keep, versioned } = settings;
   const counted = ownKeepMs(keep) === undefined ? versioned.slice(0, 1).map(({ fromMs }) => ({ fromMs })) : [{ fromMs: 0 }];
   return {
-    strict,
+    exemptsWriters,
     ...(quotaBytes !== undefined && { quotaBytes, versioned: counted }),
     ...(objectLock?.mode !== undefined && { objectLock }),
     ...(copyOf !== undefined && { copyOf: "hidden" }),

@@ -168,8 +168,6 @@ export interface Observations {
   readonly unboundRules?: readonly { readonly what: string; readonly fix: string }[] | undefined;
   /** The buckets with old data, largest first (buckets/large-trash.ts). Undefined if they were not checked. */
   readonly bucketTrash?: readonly BucketTrash[] | undefined;
-  /** Buckets from MinIO in which ACLs can publish data (buckets/minio-acls.ts). Undefined: they were not checked. */
-  readonly movedWithAcls?: readonly { readonly bucket: string; readonly usesPublicAcls: boolean }[] | undefined;
   /** The buckets whose left-out objects have not all been fetched. */
   readonly withLeftOut?: readonly string[] | undefined;
   /** Why no S3 user can sign in. Undefined: the users are in force, there are none, or they were not checked. */

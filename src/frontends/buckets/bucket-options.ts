@@ -2,9 +2,9 @@
 
 import { QdfsError } from "../../core/base/errors.ts";
 import { DAY_MS, parseDuration, parseSize } from "../../core/base/units.ts";
+import { withIgnoredAcls } from "../../core/bucket-settings/acl-consent.ts";
 import { aclsInForce, type BucketSettings } from "../../core/bucket-settings/settings.ts";
 import type { Buckets } from "./buckets.ts";
-import { withIgnoredAcls } from "./minio-acls.ts";
 import { statusOf } from "./versions.ts";
 
 /** The margin of a shorter window would not cover the differences between clocks. */
@@ -90,7 +90,7 @@ export async function applyOptions(buckets: Buckets, name: string, options: Buck
   if (publicRead && options.isExclusive) await buckets.change(name, () => ({ publicGrants: undefined }), by);
   if (ignoresAcls !== undefined) await buckets.changeEverywhere(name, (own) => withIgnoredAcls(own, ignoresAcls), by);
   if (quotaBytes !== undefined) await buckets.change(name, () => ({ quotaBytes: quotaBytes ?? undefined }), by);
-  if (isStrict !== undefined) await buckets.changeEverywhere(name, () => ({ strict: isStrict || undefined }), by);
+  if (isStrict !== undefined) await buckets.changeEverywhere(name, () => ({ exemptsWriters: !isStrict || undefined }), by);
   if (dropsSlashes !== undefined)
     await buckets.changeEverywhere(name, () => ({ dropsLeadingSlashes: dropsSlashes || undefined }), by);
 }

@@ -131,7 +131,8 @@ export function claimOf(
       .update(canonicalJson([kind, name, field, ...more]))
       .digest("base64")
       .slice(0, DIGEST_CHARS);
-  return { field: digest(), value: digest(value) };
+  // A record may have the digest of `false` from a time when that value stored nothing. It must not count as applied.
+  return { field: digest(), value: digest(field === "strict" && value === false ? "off" : value) };
 }
 
 /**

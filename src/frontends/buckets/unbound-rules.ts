@@ -14,7 +14,7 @@ const RULES = [
 export function unboundRulesOf(
   bucket: Partial<Bucket> & Pick<Bucket, "name">,
 ): readonly { readonly what: string; readonly fix: string }[] {
-  const [binding, present] = [bindingRules(bucket), bindingRules({ ...bucket, strict: true })];
+  const [binding, present] = [bindingRules(bucket), bindingRules({ ...bucket, exemptsWriters: false })];
   return RULES.filter(({ rule }) => present[rule] && !binding[rule]).map(({ label, others }) => ({
     what: `the ${label} of the bucket ${bucket.name} does not bind commands such as qdfs put, the library, gRPC, or ${others}`,
     fix: shellCommand`qdfs bucket set ${bucket.name} --strict on`,

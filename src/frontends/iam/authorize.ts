@@ -2,6 +2,7 @@
 
 import type { FileVersion } from "../../client/types.ts";
 import { assert, ignoreFailure } from "../../core/base/errors.ts";
+import { storesPublicAcls } from "../../core/bucket-settings/acl-consent.ts";
 import type { BucketSettings } from "../../core/bucket-settings/settings.ts";
 import { isListedBucket } from "../buckets/bucket-name.ts";
 import type { Bucket, BucketSelection } from "../buckets/buckets.ts";
@@ -19,14 +20,13 @@ import {
   notSigned,
   PermissionDenied,
 } from "./decider.ts";
-import { discardsPublicAcl } from "./ignored-acls.ts";
 import { GUARDED_HEADERS, type OperationRequest, permissionFor, type RequiredPermission, requiredPermissions } from "./needs.ts";
 import { limitedUser, requireMayGrant } from "./no-widening.ts";
 import type { ClusterAccess, Owners } from "./owners.ts";
 import { decide } from "./policy/decide.ts";
 import { type Grant, isDenied, ruleOn } from "./policy/user-rights.ts";
 import { userRightsOf } from "./sessions.ts";
-import type { User } from "./users/model.ts";
+import { isFromMinio } from "./users/model.ts";
 
 const LISTING_KEYS: readonly string[] = ["s3:prefix", "s3:delimiter", "s3:max-keys"];
 
@@ -56,7 +56,7 @@ export class Authorizer extends Decider {
       this.#isPlainDeletion = true;
       needs = needs.with(0, { action: "DeleteObject", bucket: first.bucket, key: first.key });
     }
-    const acl = needs.find(({ action }, index) => index > 0 && (action === "PutObjectAcl" || action === "PutBucketAcl"));
+    const acl = needs.find(({ action }, index) => index > 0 && action === "PutObjectAcl");
     if (acl !== undefined && (await this.#isDiscarded(acl))) needs = needs.filter((need) => need !== acl);
     const grantors: (Grantor | undefined)[] = [];
     for (const need of needs) grantors.push(await this.grantorOf(need));
@@ -93,22 +93,22 @@ export class Authorizer extends Decider {
     return decide([...denies, ...(signer?.session?.policy?.statements ?? [])], question) !== "Deny";
   }
 
-  /** A public ACL that comes with a new object or bucket needs no permission if it is discarded. */
-  async #isDiscarded({ action, bucket }: RequiredPermission): Promise<boolean> {
-    const settings = action === "PutBucketAcl" ? {} : await this.#owners.gateway.buckets.settings(bucket).catch(ignoreFailure);
-    this.#hasWaivedAcl = settings !== undefined && discardsPublicAcl(settings, this.user);
+  /** A public ACL that comes with a new object needs no permission if it is discarded. */
+  async #isDiscarded({ bucket }: RequiredPermission): Promise<boolean> {
+    const settings = await this.#owners.gateway.buckets.settings(bucket).then((stored) => stored ?? {}, ignoreFailure);
+    this.#hasWaivedAcl = settings !== undefined && this.discardsPublicAcl(settings);
     return this.#hasWaivedAcl;
   }
 
   /** Whether a public ACL of this request counts as private. If `permit` has relied on that, newer settings do not change it. */
   discardsPublicAcl(settings: Partial<BucketSettings>): boolean {
-    return this.#hasWaivedAcl || discardsPublicAcl(settings, this.user);
+    return this.#hasWaivedAcl || !storesPublicAcls(settings, this.isMinioUser);
   }
 
-  /** The user that makes the request, also through a service account or a session. */
-  get user(): User | undefined {
+  /** Whether a user from MinIO makes the request, also through a service account or a session. */
+  get isMinioUser(): boolean {
     const caller = this.conditionContext.signer?.caller;
-    return caller?.kind === "user" ? caller.user : undefined;
+    return caller?.kind === "user" && isFromMinio(caller.user);
   }
 
   /** The store with the gateway's own rights, for looking up what a decision depends on. */

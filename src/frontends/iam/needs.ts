@@ -87,7 +87,6 @@ function impliedActions(call: OperationRequest): readonly Action[] {
       );
     case "CreateBucket":
       return only(
-        sent("x-amz-acl") === PUBLIC_READ && "PutBucketAcl",
         sent("x-amz-object-ownership") !== "" && "PutBucketOwnershipControls",
         isOn("x-amz-bucket-object-lock-enabled") && "PutBucketObjectLockConfiguration",
         isOn("x-amz-bucket-object-lock-enabled") && "PutBucketVersioning",

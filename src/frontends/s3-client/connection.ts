@@ -157,8 +157,8 @@ export class Connection {
   #givenUp = 0;
   /** Whether an answer has named MinIO or its fork Silo as its server. A proxy may hide that. */
   isMinio = false;
-  /** Whether an answer has come from AWS, Ceph or qdfs, in which a public ACL takes effect. */
-  honorsAcls = false;
+  /** Whether an answer has come from AWS, Ceph or qdfs. */
+  isKnownService = false;
   isQdfs = false;
 
   constructor(options: ConnectionOptions) {
@@ -215,7 +215,7 @@ export class Connection {
     const { statusCode: status = 0, headers } = answer;
     this.isMinio ||= /^(minio|silo\b)/i.test(String(headers.server));
     this.isQdfs ||= "x-qdfs-guarantee" in headers;
-    this.honorsAcls ||= isAwsOrCeph(this.#options.endpoint, String(headers.server)) || this.isQdfs;
+    this.isKnownService ||= isAwsOrCeph(this.#options.endpoint, String(headers.server)) || this.isQdfs;
     if (status === 200 || (status === 206 && options.range !== undefined)) return { answer };
     const document = await this.#documentIn(answer);
     if (this.#addressing.switchesAfter(path, way, document)) return await this.#ask(path, what, options);

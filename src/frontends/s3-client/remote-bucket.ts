@@ -75,10 +75,6 @@ export class RemoteBucket implements SourceBucket {
     return this.#connection.isMinio;
   }
 
-  get honorsAcls(): boolean {
-    return this.#connection.honorsAcls;
-  }
-
   /**
    * For each object whose key begins with `prefix`: its current version, or all its versions and delete markers, oldest first.
    * The keys come in any order. It ends only after the page that says that it is the last.
@@ -215,7 +211,7 @@ export class RemoteBucket implements SourceBucket {
   #wrongMd5(isAlwaysSame: boolean): TransientError {
     const hint =
       "if the service computes ETags in another way, set QDFS_CHECK_ETAGS=off. Only sizes are checked then, so first make sure that the content is right";
-    const isKnownService = this.#connection.honorsAcls; // Amazon, Ceph or qdfs
+    const { isKnownService } = this.#connection;
     if (!isAlwaysSame || this.#hasMatchedMd5 || isKnownService)
       return new OtherContent("CORRUPT", "the received bytes do not match the ETag", isAlwaysSame ? { hint } : {});
     return new OtherContent(

@@ -34,8 +34,6 @@ export interface SourceBucket {
   readonly createdAtMs?: number;
   /** Whether the bucket is one of MinIO. For a remote service, this is known after its first answer. */
   readonly isMinio?: boolean;
-  /** Whether the service is recognized as one in which public ACLs take effect. This is known after the first listing. */
-  readonly honorsAcls?: boolean;
   /** The listing has every key exactly once. That of a remote service may skip or repeat some between its pages. */
   readonly isListingExact?: boolean;
   /**

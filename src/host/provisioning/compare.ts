@@ -75,8 +75,7 @@ export async function readProvisioned(client: Client, runtime: Runtime): Promise
     [...fieldsOf(entry)].every(
       ([field, value]) =>
         isDefault(field, value) ||
-        // A file need not state these: its buckets are strict, and nobody knows the secret of this user.
-        field === "strict" ||
+        // A file need not state this, because nobody knows the secret of this user.
         (field === "secret-key" && entry.name === ROOT_USER) ||
         // This follows from the bucket's policy.
         (field === "public" && value === "custom") ||

@@ -15,7 +15,8 @@ const RIGHTS: Readonly<Record<string, readonly string[]>> = {
 const ENDINGS: Readonly<Record<string, string>> = {
   absent: "true",
   public: '"none"',
-  "public-acls": '"honor"',
+  "public-acls": '"ignore"',
+  strict: '"on"',
   "leading-slashes": '"keep"',
   trash: '"on"',
   enabled: "true",

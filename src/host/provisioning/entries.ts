@@ -84,11 +84,11 @@ type AllValues = BucketValues & ValuesByKind["users"] & ValuesByKind["groups"] &
 const DEFAULTS: ReadonlyMap<string, unknown> = new Map(
   Object.entries({
     public: "none",
-    "public-acls": "honor",
+    "public-acls": "ignore",
     versions: false,
     trash: true,
     quota: null,
-    strict: false,
+    strict: true,
     "leading-slashes": "keep",
     keep: 0,
     "object-lock": null,

@@ -1,6 +1,8 @@
 /** Reads the buckets and users of a store as the entries of a provisioning file. */
+
 import type { Client } from "../../client/client.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
+import { publicAclsOption } from "../../core/bucket-settings/acl-consent.ts";
 import type { BucketSettings } from "../../core/bucket-settings/settings.ts";
 import { isKeeping } from "../../core/cluster/retention/mirror-keep.ts";
 import { ownStoreFlags } from "../../core/doctor/other-port.ts";
@@ -72,11 +74,11 @@ function bucketValues(settings: BucketSettings, nowMs: number): Omit<BucketValue
   const { objectLock, keep, notifications, pausedNotifications = [] } = settings;
   return {
     public: settings.publicRead ? "read" : settings.publicGrants ? "custom" : "none",
-    "public-acls": settings.publicAccessBlock?.ignorePublicAcls ? "ignore" : "honor",
+    "public-acls": publicAclsOption(settings),
     versions: statusOf(settings.versioned) === "Enabled",
     trash: !settings.hasNoTrash,
     quota: settings.quotaBytes ?? null,
-    strict: settings.strict === true,
+    strict: !settings.exemptsWriters,
     "leading-slashes": settings.dropsLeadingSlashes ? "drop" : "keep",
     keep: keep !== undefined && isKeeping(keep, nowMs) ? keep.forMs : 0,
     "object-lock": objectLock ? { mode: objectLock.mode, days: objectLock.days, years: objectLock.years } : null,

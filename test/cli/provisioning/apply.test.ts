@@ -48,7 +48,6 @@ test("a file sets up a secure store, a second run writes nothing, and the export
   for (const [caller, method, path, status] of requests)
     expect([method, path, await store.status(caller, method, path)]).toEqual([method, path, status]);
   expect(await store.buckets.requireCurrent("photos")).toMatchObject({
-    strict: true,
     quotaBytes: 100 * 2 ** 30,
     versioned: [{}],
     lifecycle: [{ id: "drafts", prefix: "tmp/", expireAfterMs: 7 * 86_400_000 }, { isOff: true }],
@@ -107,7 +106,7 @@ test("what is left out stays, a stated list replaces the stored one, and absent 
     'change user anna\n  write: ["abc"] -> ["old/x/"]\nchange group team\n  members: ["anna"] -> ["bert"]\nchange bucket abc\n  versions: off -> on',
   );
   const { tables } = await store.exported();
-  expect(tables.buckets).toEqual({ abc: { versions: "on", quota: "1GiB", strict: "on" }, old: { strict: "off" } });
+  expect(tables.buckets).toEqual({ abc: { versions: "on", quota: "1GiB" }, old: {} });
   expect(tables.users.anna).toMatchObject({ write: ["old/x/"], read: ["old"], policies: ["readonly"], "from-minio": true });
   expect(tables.groups).toEqual({ team: { members: ["bert"], policies: ["mine"] } });
   // Sessions depend on these two.
@@ -196,7 +195,7 @@ test("a bucket gets its restrictions before it becomes public, and a failed run 
     );
     await expect(store.apply(file)).rejects.toThrow("planted");
   }
-  expect(await store.buckets.requireCurrent("abc")).toMatchObject({ publicRead: false, quotaBytes: 2 ** 30, strict: true });
+  expect(await store.buckets.requireCurrent("abc")).toMatchObject({ publicRead: false, quotaBytes: 2 ** 30 });
   await store.apply(file);
   expect(await store.buckets.requireCurrent("abc")).toMatchObject({ publicRead: true });
 });
@@ -234,14 +233,16 @@ test("a file can make a bucket drop leading slashes, unless an object has such a
   expect((await store.buckets.requireCurrent("old")).dropsLeadingSlashes).toBeUndefined();
 });
 
-test("a bucket that existed does not become strict, and one that is created again has the stated values", async () => {
+test("a bucket whose directory is gone is exported, and gets the stated values", async () => {
   await using store = await startProvisioned();
   await store.client.makeDirectory("/old");
-  await store.apply(`[buckets.old]\n[buckets.abc]\nkeep = "30d"\n${policy("Deny", "anna")}${anna('write = ["abc"]')}`);
+  await store.apply(
+    `[buckets.old]\npublic-acls = "honor"\n[buckets.abc]\nkeep = "30d"\n${policy("Deny", "anna")}${anna('write = ["abc"]')}`,
+  );
   await store.client.remove("/abc/");
   await store.ok("PUT", "/old?acl", "", { "x-amz-acl": "public-read" });
   const { tables, warnings } = await store.exported();
-  expect([tables.buckets, tables.users.anna.write]).toEqual([{ old: { strict: "off" } }, undefined]);
+  expect([tables.buckets, tables.users.anna.write]).toEqual([{ old: { "public-acls": "honor" } }, undefined]);
   expect(warnings).toEqual([expect.stringContaining("public ACLs"), expect.stringContaining("its bucket is gone")]);
   const again = '[buckets.abc]\nkeep = "off"\npolicy = "off"\nversions = "off"\nobject-lock = "off"';
   await store.apply(again);

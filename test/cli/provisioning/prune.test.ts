@@ -99,7 +99,7 @@ test("pruning ends dropped rights and rules, as its dry run says, and leaves the
   expect(await store.run(next, { server: "" })).toEqual(preview);
   expect(await statuses()).toEqual([200, 403, 403, 403, 403, 403]);
   const tables = await store.tables();
-  expect([tables.buckets, tables.groups, await store.noted()]).toEqual([{ abc: { strict: "on" } }, { staff: {} }, []]);
+  expect([tables.buckets, tables.groups, await store.noted()]).toEqual([{ abc: {} }, { staff: {} }, []]);
 
   const after = await versions();
   for (const server of ["", undefined]) expect(await store.run(next, { server })).toMatchObject({ differences: [], named: [] });
@@ -108,7 +108,7 @@ test("pruning ends dropped rights and rules, as its dry run says, and leaves the
 
 test("pruning leaves every restriction, and names it with a line that removes it", async () => {
   await using store = await startStore();
-  const abc = { versions: "on", quota: "1GiB", strict: "on", policy: policy("Deny", "s3:PutObject", { Principal: "*" }) };
+  const abc = { versions: "on", quota: "1GiB", policy: policy("Deny", "s3:PutObject", { Principal: "*" }) };
   const policies = { careful: { policy: policy("Deny", "s3:DeleteObject") } };
   await store.run(
     main({
@@ -140,7 +140,7 @@ test("pruning leaves every restriction, and names it with a line that removes it
 
   await store.apply(advisedIn(said));
   const { buckets, groups, "service-accounts": accounts } = await store.tables();
-  expect([buckets, groups, await store.user("bert"), await store.noted()]).toEqual([{ abc: { strict: "off" } }, {}, {}, []]);
+  expect([buckets, groups, await store.user("bert"), await store.noted()]).toEqual([{ abc: {} }, {}, {}, []]);
   expect(Object.keys(accounts.key)).toEqual(["user", "secret-key-env"]);
 });
 
@@ -257,7 +257,7 @@ test("without prune, the command, a start and the doctor name what was dropped, 
   expect([rest.named, await store.noted()]).toEqual([rules, rules]);
   await store.apply(advisedIn(rest.said));
   expect([(await store.run(next)).said, await store.noted()]).toEqual(["", []]);
-  expect((await store.tables()).buckets.abc).toEqual({ quota: "1GiB", strict: "on" });
+  expect((await store.tables()).buckets.abc).toEqual({ quota: "1GiB" });
 });
 
 test.each(["", undefined])("a start follows an edit of the command's file, but keeps its secret (first: %p)", async (server) => {

@@ -73,12 +73,12 @@ test("at a start, changes that wait for --yes hold back neither a removal nor th
     expect(await store.start(edited)).toContain("--yes`. The changes that need no --yes are applied");
     expect([await store.status(ANNA, "GET", "/abc/a"), await store.status(undefined, "GET", "/abc/a")]).toEqual([403, 403]);
     expect((await store.users.list()).users).toMatchObject([{ name: "anna", isEnabled: false }]);
-    expect(await settings()).toEqual({ strict: "on", lifecycle: { Rules: [rule("a", 30)] } });
+    expect(await settings()).toEqual({ lifecycle: { Rules: [rule("a", 30)] } });
     expect(await provisionProblems(store.client)).toHaveLength(1);
   }
   await store.apply(edited, { yes: true });
   expect(await store.start(edited)).toBe("");
-  expect(await settings()).toEqual({ strict: "on", trash: "off", lifecycle: { Rules: [rule("a", 1)] } });
+  expect(await settings()).toEqual({ trash: "off", lifecycle: { Rules: [rule("a", 1)] } });
 });
 
 test("absent = true says when it misses its entry, and is quiet when it has removed one", async () => {

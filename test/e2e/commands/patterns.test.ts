@@ -108,7 +108,7 @@ test("a dry run of --discard fails like the real one while the version is locked
 test("dry runs fail like the real ones in the read-only copy of a mirror", async () => {
   await store("", "copy/a", "copy/deleted", "free/b");
   await client.remove("/copy/deleted");
-  await client.put(bucketName("/copy"), Buffer.from(JSON.stringify({ copyOf: "http://source.invalid/copy", strict: true })));
+  await client.put(bucketName("/copy"), Buffer.from(JSON.stringify({ copyOf: "http://source.invalid/copy" })));
   const lines = ["rm -r /copy", "mv /copy/a /free/", "cp -r /free /copy/", "restore -r /copy", "sync qdfs:/free qdfs:/copy"];
   for (const line of lines) {
     const { exit, stderr } = await runInProcess([...line.split(" "), "--dry-run"], "/", cluster.env);

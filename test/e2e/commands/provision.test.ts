@@ -83,9 +83,7 @@ test("a server is ready only with its file applied, and the command previews, ap
   const disabled = expect.stringContaining("change user anna\n  enabled: ");
   expect(await run("provision", "--if-changed")).toMatchObject({ exit: Exit.PRECONDITION, stdout: disabled });
   expect(await run("provision", path, "--yes")).toMatchObject({ exit: 0, stdout: "change bucket photos\n  trash: on -> off\n" });
-  expect((await run("provision", "--export")).stdout).toContain(
-    '[buckets.photos]\ntrash = "off"\nquota = "2GiB"\nstrict = "on"\n',
-  );
+  expect((await run("provision", "--export")).stdout).toContain('[buckets.photos]\ntrash = "off"\nquota = "2GiB"\n');
   // A script's unchanged file is no edit, although somebody else has applied another file with --if-changed meanwhile.
   const [open, closed] = ["read", "none"].map((access) => {
     writeFileSync(join(dir.path, access), `[buckets.photos]\npublic = "${access}"`);

@@ -146,10 +146,10 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
     await told("Gateways apply it");
     expect((await served.buckets.requireCurrent("site")).quotaBytes).toBe(5 * 2 ** 30);
     await press("Edit Strict rules");
-    await page.getByLabel("Enforcement").selectOption("on");
+    await page.getByLabel("Enforcement").selectOption("off");
     await press("Save");
-    await page.getByText("On: the rules bind all writers").filter({ visible: true }).waitFor();
-    expect((await served.buckets.requireCurrent("site")).strict).toBe(true);
+    await page.getByText("Off: some writers are exempt").filter({ visible: true }).waitFor();
+    expect((await served.buckets.requireCurrent("site")).exemptsWriters).toBe(true);
     await press("Edit Default retention");
     await page.getByLabel("Mode").selectOption("COMPLIANCE");
     await fill("Period", "3");

@@ -21,21 +21,20 @@ import { errnoOf, mountOn } from "../mount/mounted.ts";
 
 const CONTENT = "0123456789";
 const RETENTION = { mode: "COMPLIANCE", days: 1 };
-/** The fields with which 0.5.0 stores each rule. */
 const STORED = {
-  quota: { quotaBytes: CONTENT.length - 1, quotaCountsDeleted: true },
+  quota: { quotaBytes: CONTENT.length - 1 },
   lock: { objectLock: RETENTION, versioned: [{ fromMs: 0 }] },
   copy: { copyOf: "http://source.invalid/copy" },
 };
 const BUCKETS = {
-  "old-quota": STORED.quota,
-  "old-lock": STORED.lock,
-  "old-copy": STORED.copy,
-  "new-lock": { ...STORED.lock, objectLock: { ...RETENTION, bindsAll: true } },
-  "strict-quota": { ...STORED.quota, strict: true },
-  "strict-lock": { ...STORED.lock, strict: true },
-  "strict-copy": { ...STORED.copy, strict: true, tags: [["owner", "anna"]] },
-  "strict-roomy": { quotaBytes: 1_000_000, strict: true },
+  "off-quota": { ...STORED.quota, exemptsWriters: true },
+  "off-lock": { ...STORED.lock, exemptsWriters: true },
+  "off-copy": { ...STORED.copy, exemptsWriters: true },
+  "new-lock": { ...STORED.lock, exemptsWriters: true, objectLock: { ...RETENTION, bindsAll: true } },
+  "strict-quota": STORED.quota,
+  "strict-lock": STORED.lock,
+  "strict-copy": { ...STORED.copy, tags: [["owner", "anna"]] },
+  "strict-roomy": { quotaBytes: 1_000_000 },
 };
 
 const cleanup = new AsyncDisposableStack();
@@ -100,11 +99,11 @@ const viaLibrary = (write: (client: library.Client, path: string) => Promise<unk
   return (path) => write(client, path);
 };
 
-/** What happens in old-quota, old-lock and old-copy. In the other buckets, all writers behave alike. */
+/** What happens in off-quota, off-lock and off-copy. In the other buckets, all writers behave alike. */
 const BOUND = ["refused", "locked", "refused"];
 const WARNED = ["warned", "warned", "warned"];
 const BYPASSED = ["stored", "stored", "stored"];
-type Row = [name: string, inOldBuckets: string[], begin: () => Write | Promise<Write>];
+type Row = [name: string, ifExempt: string[], begin: () => Write | Promise<Write>];
 
 const WRITERS: Row[] = [
   ["s3", BOUND, () => async (path) => (await served.s3.send("PUT", path, CONTENT)).text],
@@ -142,7 +141,7 @@ const COMMANDS: Row[] = [
   ["qdfs-restore", WARNED, () => async (path) => command("restore", await deleted(path))],
 ];
 
-async function checkRow(...[name, inOldBuckets, begin]: Row): Promise<void> {
+async function checkRow(...[name, ifExempt, begin]: Row): Promise<void> {
   const write = await begin();
   const outcomeIn = async (bucket: string): Promise<string> => {
     const path = `/${bucket}/part/${name}/a`;
@@ -152,7 +151,7 @@ async function checkRow(...[name, inOldBuckets, begin]: Row): Promise<void> {
     if (/does not bind this writer|target of a mirror/.test(answer)) return "warned";
     return stored.headers[LOCK.MODE] === RETENTION.mode ? "locked" : "stored";
   };
-  expect(await Promise.all(Object.keys(BUCKETS).map(outcomeIn))).toEqual([...inOldBuckets, "locked", ...BOUND, "stored"]);
+  expect(await Promise.all(Object.keys(BUCKETS).map(outcomeIn))).toEqual([...ifExempt, "locked", ...BOUND, "stored"]);
 }
 
 for (const row of WRITERS) test(`${row[0]} obeys exactly the rules that bind it`, () => checkRow(...row));
@@ -160,7 +159,6 @@ for (const row of COMMANDS) test.if(LONG)(`${row[0]} obeys exactly the rules tha
 
 test("a token for a folder learns only the rules, and only of its own buckets", async () => {
   expect(JSON.parse(Buffer.from(await folder.bucketRules("/strict-copy")).toString())).toEqual({
-    strict: true,
     copyOf: "hidden",
   });
   await expect(folder.bucketRules("/plain")).rejects.toMatchObject({ code: "ACCESS_DENIED" });
@@ -168,7 +166,7 @@ test("a token for a folder learns only the rules, and only of its own buckets", 
 });
 
 test("a full bucket refuses a token for another folder, but allows overwrites, moves and deletions", async () => {
-  await store("shared", { quotaBytes: CONTENT.length, strict: true });
+  await store("shared", { quotaBytes: CONTENT.length });
   const client = await open();
   await client.put("/shared/a", CONTENT);
   await expect((await open(folderToken)).put("/shared/part/a", "x")).rejects.toMatchObject({ code: "STORAGE_FULL" });
@@ -192,7 +190,7 @@ test.each([
   ["recovery", undefined],
   ["rollback", RETENTION.mode],
 ] as const)("a %s bypasses a strict quota with one warning", async (purpose, mode) => {
-  await store(purpose, { ...STORED.quota, ...STORED.lock, strict: true });
+  await store(purpose, { ...STORED.quota, ...STORED.lock });
   const warned: string[] = [];
   const client = withBucketRules(admin, served.runtime, purpose, ({ rule }) => warned.push(rule));
   for (const name of ["a", "b"]) await put(`/${purpose}/${name}`, client);

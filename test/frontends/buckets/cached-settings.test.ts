@@ -119,7 +119,7 @@ test("reads that were in flight during a drop are repeated", async () => {
 test("a change can skip the write of equal settings", async () => {
   const { own, run } = await start();
   const versionAfter = async (publicRead: boolean, skipsSame: boolean) => {
-    await run(own.buckets.change("data", () => ({ publicRead, strict: undefined }), "", { skipsSame }));
+    await run(own.buckets.change("data", () => ({ publicRead, exemptsWriters: undefined }), "", { skipsSame }));
     return (await run(own.client.head("bucket /data"))).version;
   };
   expect([await versionAfter(true, true), await versionAfter(true, true), await versionAfter(true, false)]).toEqual([2, 2, 3]);

@@ -37,7 +37,7 @@ test.each([
 test("the parallel writes of one client fill a strict quota exactly, and can all be overwritten", async () => {
   const cluster = new MemoryCluster({ n: 1, w: 1, r: 1, nodes: 1 });
   const plain = await cluster.client();
-  await cluster.until(plain.put(bucketName("/small"), Buffer.from(JSON.stringify({ quotaBytes: 10, strict: true }))));
+  await cluster.until(plain.put(bucketName("/small"), Buffer.from(JSON.stringify({ quotaBytes: 10 }))));
   const client = withBucketRules(plain, cluster.runtime);
   const storedOf = async (paths: string[]) => {
     const results = await cluster.until(Promise.allSettled(paths.map((path) => client.put(path, Buffer.alloc(1)))));

@@ -27,7 +27,7 @@ test.each([
   expect(requestedLock(before, asked)).toEqual({ ...asked, bindsAll });
 });
 
-test("a new retention binds alone, and --strict binds the other rules", async () => {
+test("--strict off exempts writers from the quota, but not from a retention that a user has set", async () => {
   const cluster = newCluster();
   const buckets = new Buckets(await cluster.client(), cluster.runtime);
   await cluster.until(buckets.create("work", "", true, { objectLock: BINDING, quotaBytes: 9 }));

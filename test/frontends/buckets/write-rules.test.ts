@@ -27,8 +27,8 @@ beforeAll(async () => {
   const { buckets, s3 } = served;
   await Promise.all([
     buckets.create("plain", ""),
-    buckets.create("small", "", false, { quotaBytes: CONTENT.length - 1 }),
-    buckets.create("copy", "", false, { copyOf: "http://source.invalid/copy" }),
+    buckets.create("small", "", false, { exemptsWriters: true, quotaBytes: CONTENT.length - 1 }),
+    buckets.create("copy", "", false, { exemptsWriters: true, copyOf: "http://source.invalid/copy" }),
     buckets.create("locked", "", true, { objectLock: { mode: "GOVERNANCE", days: 1 } }),
     buckets.makeDirectory("My Photos"),
     buckets.create("deleted", "").then(() => buckets.remove("deleted", "")),

@@ -134,6 +134,7 @@ describe.each(LONG ? (["open", "secure"] as const) : (["open"] as const))("in a 
   });
 
   test("a public ACL ends when its object is deleted", async () => {
+    await served.s3.honorAcls("guarded");
     await served.s3.send("PUT", "/guarded/published", "text", { "x-amz-acl": "public-read" });
     const anna = await served.signIn("anna");
     const read = async () => (await anna.call("GET content", { path: "/guarded/published", version: "1" })).code;
@@ -147,6 +148,7 @@ describe.each(LONG ? (["open", "secure"] as const) : (["open"] as const))("in a 
       ...all,
       users: new Map(all.users).set("moved", { ...all.users.get("moved"), id: `${MINIO_ID_PREFIX}1` }),
     }));
+    await served.s3.honorAcls("guarded");
     await served.s3.send("PUT", "/guarded/public", "x", { "x-amz-acl": "public-read" });
     const move = async (name: string) =>
       await (await served.signIn(name)).call("POST move-files", {}, [{ path: "/guarded/public", to: "/guarded/renamed" }]);
@@ -157,6 +159,7 @@ describe.each(LONG ? (["open", "secure"] as const) : (["open"] as const))("in a 
 
   test.if(LONG)("a move or a restore publishes nothing in a bucket that blocks public ACLs", async () => {
     await served.s3.send("PUT", "/blocked");
+    await served.s3.honorAcls("blocked");
     for (const key of ["moved", "restored"]) await served.s3.send("PUT", `/blocked/${key}`, "x", { "x-amz-acl": "public-read" });
     await served.s3.send("DELETE", "/blocked/restored");
     const block = "<PublicAccessBlockConfiguration><BlockPublicAcls>true</BlockPublicAcls></PublicAccessBlockConfiguration>";

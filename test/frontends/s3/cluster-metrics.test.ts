@@ -95,6 +95,7 @@ test("every job of `mc admin prometheus generate` can be scraped, and only with 
   }
   // Without a token, the path names an object.
   await s3.send("PUT", "/minio");
+  await s3.honorAcls("minio");
   await s3.send("PUT", "/minio/metrics/v3", "an object", { "x-amz-acl": "public-read" });
   expect(await (await fetch(`${s3.gateway.endpoint}/minio/metrics/v3`)).text()).toBe("an object");
 });

@@ -12,6 +12,7 @@ beforeAll(async () => {
   s3 = await ServedS3.start();
   for (const bucket of ["data", "blocked", "open"]) await s3.send("PUT", `/${bucket}`);
   for (const bucket of ["data", "blocked"]) await s3.send("PUT", `/${bucket}/a`, "a");
+  await s3.honorAcls("data");
   await s3.send("PUT", "/blocked?publicAccessBlock", xml("PublicAccessBlockConfiguration", { BlockPublicAcls: true }));
   const CORSRule = { AllowedOrigin: ORIGIN, AllowedMethod: ["GET", "PUT"] };
   await s3.send("PUT", "/data?cors", xml("CORSConfiguration", { CORSRule }));

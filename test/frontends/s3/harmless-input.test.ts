@@ -129,6 +129,7 @@ test("no spelling of a public grant gets past a policy that denies it", async ()
 test("grant headers set the two ACLs, and a public access block refuses the public one", async () => {
   const anonymousRead = async () => (await fetch(`${s3.gateway.endpoint}/photos/granted`)).status;
   const owner = { "x-amz-grant-full-control": 'id="qdfs"' };
+  await s3.honorAcls("photos");
   await s3.send("PUT", "/photos/granted", "x", { ...owner, ...EVERYBODY });
   expect(await anonymousRead()).toBe(200);
   await s3.send("PUT", "/photos/granted?acl", "", owner);
@@ -170,6 +171,7 @@ test.each([
 
 test("the refusal of authenticated-read names the setting that accepts it", async () => {
   await s3.send("PUT", "/acls");
+  await s3.honorAcls("acls");
   const put = () => s3.send("PUT", "/acls/a", "x", { "x-amz-acl": "authenticated-read" });
   expect(await put()).toMatchObject({ status: 501, text: expect.stringContaining("--public-acls ignore") });
   await applyOptions(buckets, "acls", parseOptions({ publicAcls: "ignore" }), "test");

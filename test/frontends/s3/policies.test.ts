@@ -96,6 +96,7 @@ test.concurrent("a policy opens a prefix to everybody, and nothing else", async 
   ];
   expect(await outcomes(NOBODY, ...closed)).toEqual(closed.map(() => DENIED));
   expect(await outcome(NOBODY, "PUT /open/public/c", "", { "x-amz-copy-source": "open/secret" })).toBe(DENIED);
+  await s3.honorAcls("open");
   expect(await outcome(NOBODY, "PUT /open/public/c", "", { "x-amz-acl": "public-read" })).toBe(DENIED);
   const deleted = parseXml(
     await (await send(NOBODY, "POST /open?delete", xml("Delete", { Object: [{ Key: "public/b" }, { Key: "secret" }] }))).text(),
@@ -323,6 +324,7 @@ test.concurrent("--public read shows as a policy, and stays itself when a tool p
 test.concurrent("a public ACL opens one object or the listing, unless the bucket blocks it", async () => {
   const open = { "x-amz-acl": "public-read" };
   await bucket("acls", ["private"]);
+  await s3.honorAcls("acls");
   await send(keys.writer, "PUT /acls/public", "x", open);
   await send(keys.writer, "PUT /acls/copy", "", { "x-amz-copy-source": "acls/public" });
   expect(
@@ -363,10 +365,8 @@ test.concurrent("a bucket can restrict a public policy, and turn ACLs off", asyn
   );
 });
 
-test.concurrent("older programs cannot read settings with a Deny, and their change of others ends public grants", async () => {
+test.concurrent("old settings that have `publicRead: false` beside public grants are private", async () => {
   const stored = async (name) => JSON.parse(Buffer.from((await s3.client.read(bucketName(`/${name}`))).bytes).toString());
-  await bucket("denying", [], statement("Deny", "*", "s3:GetObject", "denying/*"));
-  expect(typeof (await stored("denying")).createdAtMs).not.toBe("number");
   await bucket("granting", ["a"], statement("Allow", "*", "s3:GetObject", "granting/*"));
   const settings = await stored("granting");
   expect([settings.publicRead === true, await outcome(NOBODY, "GET /granting/a")]).toEqual([false, OK]);

@@ -9,6 +9,8 @@ import { loadFiles } from "../../../src/cli/serve/served-files.ts";
 import type { Client } from "../../../src/client/connect.ts";
 import { SCRUB_PERIOD_MS } from "../../../src/core/limits.ts";
 import { serveDataNode } from "../../../src/datanode/serve.ts";
+import { applyOptions, parseOptions } from "../../../src/frontends/buckets/bucket-options.ts";
+import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { type S3Options, type S3Server, serveS3 } from "../../../src/frontends/s3/serve.ts";
 import { parseXml, type XmlNode } from "../../../src/frontends/s3-protocol/parse-xml.ts";
 import { serveSuperNode } from "../../../src/supernode/serve.ts";
@@ -101,6 +103,11 @@ export class ServedS3 {
     const text = await answer.text();
     const xml = text.startsWith("<?xml") ? parseXml(text) : undefined;
     return { status: answer.status, headers: answer.headers, text, xml };
+  }
+
+  /** Turns the public ACLs of a bucket on, as `--public-acls honor` does. */
+  async honorAcls(bucket: string): Promise<void> {
+    await applyOptions(new Buckets(this.client, realRuntime("quiet")), bucket, parseOptions({ publicAcls: "honor" }), "test");
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -6,11 +6,7 @@ import { join } from "node:path";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { bucketName } from "../../../src/core/base/register-name.ts";
 import { defaultSettings, encodeSettings } from "../../../src/core/bucket-settings/settings.ts";
-import { movedBucketFindings } from "../../../src/core/doctor/migration-findings.ts";
 import { FREE_BYTES_MIN } from "../../../src/core/limits.ts";
-import { applyOptions, parseOptions } from "../../../src/frontends/buckets/bucket-options.ts";
-import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
-import { movedWithAcls } from "../../../src/frontends/buckets/minio-acls.ts";
 import { openDrives } from "../../../src/host/minio/drives.ts";
 import { Move } from "../../../src/host/minio/migration.ts";
 import { refuseMinioVolume } from "../../../src/host/minio/migration-record.ts";
@@ -384,7 +380,6 @@ test.if(LONG)("public ACLs publish nothing after a move, until somebody who may 
   const anonymous = { endpoint: root.endpoint };
   const block = { query: "publicAccessBlock" };
   const unblock = { ...block, body: "<PublicAccessBlockConfiguration/>" };
-  expect((await send(root, "GET", "data", block)).text()).toContain("<IgnorePublicAcls>true<");
   expect(await publish(root, "data/a")).toEqual([200, 403]);
   expect([await sent(team, "PUT", "by-team", PUBLIC), await sent(root, "PUT", "by-root")]).toEqual([200, 200]);
   expect(await sent(anonymous, "GET", "by-team")).toBe(403);
@@ -392,31 +387,17 @@ test.if(LONG)("public ACLs publish nothing after a move, until somebody who may 
     expect([await sent(team, "DELETE", bucket, block), await sent(team, "PUT", bucket, unblock)]).toEqual([403, 403]);
     for (const key of [team, ofTeam, shop]) expect(await publish(key, `${bucket}/a`)).toEqual([200, 403]);
     for (const name of [bucket, `${bucket}/a`]) {
-      expect(await sent(team, "PUT", name, { query: "acl", ...PUBLIC })).toBe(200);
+      expect(await sent(team, "PUT", name, { query: "acl", ...PUBLIC })).toBe(400);
       expect(await sent(anonymous, "GET", name)).toBe(403);
     }
   }
   expect([await sent(owner, "DELETE", "data", block), await sent(owner, "PUT", "by-team", unblock)]).toEqual([204, 200]);
   for (const bucket of ["data", "by-team"]) {
+    expect(await sent(root, "DELETE", bucket, { query: "ownershipControls" })).toBe(204);
     expect(await publish(owner, `${bucket}/b`)).toEqual([200, 200]);
     expect(await publish(shop, `${bucket}/c`)).toEqual([403, 403]);
     expect(await sent(anonymous, "GET", `${bucket}/a`)).toBe(403);
   }
-});
-
-test.if(LONG)("the doctor reports a bucket that an earlier release has moved, and its fix ends the public access", async () => {
-  await using s3 = await ServedS3.start();
-  const runtime = realRuntime("quiet");
-  const buckets = new Buckets(s3.client, runtime);
-  await buckets.create("moved", "test", false, { importedFrom: "/data" });
-  await buckets.create("native", "test");
-  const findings = async () => movedBucketFindings({ movedWithAcls: await movedWithAcls(s3.client, runtime) });
-  expect(await findings()).toMatchObject([{ severity: "note" }]);
-  expect(await publish(s3.gateway, "moved/a")).toEqual([200, 200]);
-  expect(await findings()).toMatchObject([{ severity: "warning", fix: [expect.stringContaining("moved --public-acls ignore")] }]);
-  await applyOptions(buckets, "moved", parseOptions({ publicAcls: "ignore" }), "test");
-  expect(await sent({ endpoint: s3.gateway.endpoint }, "GET", "moved/a")).toBe(403);
-  expect(await findings()).toEqual([]);
 });
 
 test("a deletion with an empty version ID does not report success in a moved bucket", async () => {

@@ -4,6 +4,7 @@ import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { oneLine } from "../../../core/base/text.ts";
 import { formatCount, formatMany, isoTime } from "../../../core/base/units.ts";
+import type { MirrorStatus } from "../../../core/cluster/health/mirror-status.ts";
 import { formatCompleteness } from "../../../core/doctor/mirrors.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { formatMirror, mirrorRow } from "../../../core/views/mirrors.ts";
@@ -33,7 +34,7 @@ class MirrorRunCommand extends ClientCommand {
       A qdfs source reports its changes, which arrive within seconds. Any other source is listed at the interval of --every.
       All tags, locks and metadata are compared once a day.
 
-      The copy is private, and gateways refuse writes to it. The mirror destroys no version: deleted objects get a delete marker
+      The copy is private, and refuses writes. The mirror destroys no version: deleted objects get a delete marker
       or go to the trash, and locks are never weakened. It stops with exit code 4 if the source looks emptied, rolled back or
       replaced. Other failures are retried, and \`qdfs mirror status\` shows them. If several processes run the same mirror, one
       works, and another takes over when it dies.
@@ -108,7 +109,8 @@ class MirrorStatusCommand extends ClientCommand {
     details: `
       Shows up to which time each copy is complete: every write that the source acknowledged before that time has been copied,
       unless a later write has replaced it. The command also shows the objects that cannot be copied. The time does not advance
-      while there are such objects. The exit code is 0 in every state, so scripts should use --json or \`qdfs doctor\`.
+      while there are such objects. The exit code is then 11, as it is for a mirror that has stopped or cannot begin. With
+      --json, the rows tell the state, and the exit code is 0.
     `,
     examples: [
       ["All mirrors of this cluster", "$0 mirror status"],
@@ -120,15 +122,15 @@ class MirrorStatusCommand extends ClientCommand {
 
   override async run(output: Output): Promise<Exit> {
     const bucket = this.bucket === undefined ? undefined : parseBucket(this.bucket);
-    await this.withClient(async (client) => {
+    return await this.withClient(async (client) => {
       const mirrors = await mirrorsOf(client);
       const found =
         bucket === undefined ? await mirrors.list() : [(await mirrors.status(bucket)) ?? (await requireUnbegun(mirrors, bucket))];
       if (found.length === 0) output.notice("no mirror copies into this cluster");
       for (const status of found) output.row(mirrorRow(status), formatMirror(status, client.map.policy.keepVersions));
       if (found.length > 0 && !output.options.json) output.notice(`a mirror does not copy ${COPY_LACKS}`);
+      return found.some(isFailing) && !output.options.json ? Exit.VIOLATION : Exit.DONE;
     });
-    return Exit.DONE;
   }
 }
 
@@ -298,6 +300,10 @@ export const MIRROR_COMMANDS: CommandGroup = {
   forUrl: "mirror run",
   forPath: "to copy a directory, use `qdfs sync`",
 };
+
+function isFailing({ state, failedCount }: MirrorStatus): boolean {
+  return state === "stopped" || state === "cannot begin" || (state !== "ended" && failedCount > 0);
+}
 
 /** @throws QdfsError BAD_USAGE */
 function parseBucket(typed: string): string {

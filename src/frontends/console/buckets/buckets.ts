@@ -133,6 +133,6 @@ async function shownBucket(request: UncheckedRequest, bucket: StoredBucket): Pro
       everybody: await publicReach(request, name, bucket).catch((error: unknown) => ignoreFailure(asConsoleError(error))),
     }),
     ...((await rights.allows(onBucket("GetBucketVersioning", name))) && { versions }),
-    ...(rights.isManager && { quotaBytes, strict: bucket.strict }),
+    ...(rights.isManager && { quotaBytes, strict: !bucket.exemptsWriters }),
   };
 }

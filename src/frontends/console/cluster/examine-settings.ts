@@ -15,7 +15,6 @@ import { keepingBuckets } from "../../buckets/keeping.ts";
 import { keepsRecentVersions } from "../../buckets/large-files.ts";
 import { trashOfBuckets } from "../../buckets/large-trash.ts";
 import { allLeftovers } from "../../buckets/leftovers.ts";
-import { movedWithAcls } from "../../buckets/minio-acls.ts";
 import { bucketsWithPausedRules } from "../../buckets/paused-rules.ts";
 import { provisionProblems } from "../../buckets/provision-record.ts";
 import { publicAcls } from "../../buckets/public-acls.ts";
@@ -71,7 +70,6 @@ export async function examineSettings(
     unfinishedRestores: await unfinishedRestores(client),
     withLeftOut: buckets?.filter(({ leftOut }) => leftOut === "pending").map(({ name }) => name),
     unboundRules: buckets?.flatMap(unboundRulesOf),
-    movedWithAcls: await movedWithAcls(client, runtime, lister),
     usersProblem: await usersProblem(client, runtime),
     provisionProblems: await provisionProblems(client),
     webhookDelays: await webhookDelays(client, lister),

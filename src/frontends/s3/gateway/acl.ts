@@ -1,6 +1,7 @@
 /** The operations on access control lists (canned-acl.ts). */
 
 import { ignoreFailure } from "../../../core/base/errors.ts";
+import { shellCommand } from "../../../core/base/shell.ts";
 import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
 import { aclsInForce, type BucketSettings, withGrants } from "../../../core/bucket-settings/settings.ts";
 import type { Buckets } from "../../buckets/buckets.ts";
@@ -34,6 +35,18 @@ export function publishes({ authorizer }: Call, acl: string | undefined, setting
   const isUnsupported = UNSUPPORTED_ACLS.includes(acl);
   if (isUnsupported && !isDiscarded) throw new UnsupportedPublicAcl(`x-amz-acl: ${acl}`, IGNORE_HINT);
   return isPublicAcl(isUnsupported ? PUBLIC_READ : acl, settings) && !isDiscarded;
+}
+
+/** As `publishes`, for a request that only sets an ACL, and so must not succeed without storing it. */
+function publishesExplicitly(call: Call, acl: string, settings: BucketSettings): boolean {
+  if (publishes(call, acl, settings)) return true;
+  if (acl !== PUBLIC_READ && !UNSUPPORTED_ACLS.includes(acl)) return false;
+  const command = shellCommand`qdfs bucket set ${call.request.bucket} --public-acls honor`;
+  const amazon = "set its ownership controls to BucketOwnerPreferred and lift its public access block";
+  throw new S3Error(
+    "AccessControlListNotSupported",
+    `The bucket does not allow public ACLs. To allow them, ${amazon}, or run: ${command}`,
+  );
 }
 
 /**
@@ -79,13 +92,12 @@ export async function getBucketAcl({ buckets, request }: Call): Promise<S3Respon
 
 export async function putBucketAcl(call: Call): Promise<S3Response> {
   const { buckets, request, by, random } = call;
-  const settings = await buckets.require(request.bucket);
+  const settings = await buckets.requireCurrent(request.bucket);
   const acl = await wantedAcl(call);
-  if (publishes(call, acl, settings))
-    await call.authorizer.requireMayPublish(LISTINGS.map((action) => ({ action, bucket: request.bucket })));
-  const changed = (old: BucketSettings) => withGrants(old, { isListed: publishes(call, acl, old) }, random.hex(16));
-  const isSame = !publishes(call, acl, settings) && !(await buckets.readSettings(request.bucket))?.publicGrants?.isListed;
-  if (!isSame) await buckets.changeEverywhere(request.bucket, changed, by);
+  const isPublic = publishesExplicitly(call, acl, settings);
+  if (isPublic) await call.authorizer.requireMayPublish(LISTINGS.map((action) => ({ action, bucket: request.bucket })));
+  const changed = (old: BucketSettings) => withGrants(old, { isListed: publishesExplicitly(call, acl, old) }, random.hex(16));
+  if (isPublic || settings.publicGrants?.isListed) await buckets.changeEverywhere(request.bucket, changed, by);
   return {};
 }
 
@@ -99,7 +111,7 @@ export async function putObjectAcl(call: Call): Promise<S3Response> {
   await requiredVersion(call, targetOf(call));
   const { bucket, key } = call.request;
   const settings = await call.buckets.require(bucket);
-  if (publishes(call, acl, settings))
+  if (publishesExplicitly(call, acl, settings))
     await call.authorizer.requireMayPublish(OBJECT_READS.map((action) => ({ action, bucket, key })));
   const headers = await aclHeaders(call, settings, acl);
   return { headers: await amendObject(call, { [PUBLIC_ACL]: "", ...headers }) };

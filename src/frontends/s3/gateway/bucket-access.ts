@@ -2,9 +2,9 @@
 
 import { isUtf8 } from "node:buffer";
 import { assert } from "../../../core/base/errors.ts";
+import { ignoresAclsByOption, withBlock, withOwnership } from "../../../core/bucket-settings/acl-consent.ts";
 import { type BucketSettings, OWNERSHIPS } from "../../../core/bucket-settings/settings.ts";
 import type { CallerContext } from "../../iam/condition-values.ts";
-import { followsMinio } from "../../iam/ignored-acls.ts";
 import { grantsOf, limitedUser, requireMayGrant, requireMayRemove } from "../../iam/no-widening.ts";
 import { LISTINGS, OBJECT_READS } from "../../iam/policy/actions.ts";
 import { EVERY_KEY, EVERYBODY, POLICY_BYTES_MAX, parsePolicy } from "../../iam/policy/parse.ts";
@@ -128,9 +128,12 @@ async function requireMayUnblock({ authorizer, policies, request: { bucket } }: 
   requireMayRemove(authorizer.context, policy);
 }
 
-/** On MinIO, only a bucket policy can publish data, so turning ACLs on needs that right. @throws S3Error AccessDenied */
+/**
+ * Overruling `--public-acls ignore` needs the right to publish by a policy. So does a user from MinIO, where only a policy can
+ * publish data. @throws S3Error AccessDenied
+ */
 async function requireMayHonorAcls({ authorizer, buckets, request: { bucket } }: Call): Promise<void> {
-  if (followsMinio(await buckets.requireCurrent(bucket), authorizer.user))
+  if (ignoresAclsByOption(await buckets.requireCurrent(bucket)) || authorizer.isMinioUser)
     await authorizer.require({ action: "PutBucketPolicy", bucket, key: "" });
 }
 
@@ -158,7 +161,7 @@ export async function putPublicAccessBlock(call: Call): Promise<S3Response> {
   };
   if (!publicAccessBlock.ignorePublicAcls) await requireMayHonorAcls(call);
   if (Object.values(publicAccessBlock).includes(false)) await requireMayUnblock(call);
-  await buckets.changeEverywhere(request.bucket, () => ({ publicAccessBlock }), by);
+  await buckets.changeEverywhere(request.bucket, (old) => withBlock(old, publicAccessBlock), by);
   return {};
 }
 
@@ -166,7 +169,7 @@ export async function deletePublicAccessBlock(call: Call): Promise<S3Response> {
   const { buckets, request, by } = call;
   await requireMayUnblock(call);
   await requireMayHonorAcls(call);
-  await buckets.changeEverywhere(request.bucket, () => ({ publicAccessBlock: undefined }), by);
+  await buckets.changeEverywhere(request.bucket, (old) => withBlock(old, undefined), by);
   return { status: 204 };
 }
 
@@ -181,8 +184,8 @@ export async function putOwnership(call: Call): Promise<S3Response> {
   const ownership = oneOf("ObjectOwnership", (await document()).first("Rule")?.textOf("ObjectOwnership"), OWNERSHIPS);
   if (ownership === undefined) throw new S3Error("MalformedXML", "Ownership controls need a Rule with an ObjectOwnership.");
   if (ownership !== "BucketOwnerEnforced") await requireMayUnblock(call);
-  const changed = ({ publicGrants }: BucketSettings) => {
-    if (ownership !== "BucketOwnerEnforced" || !publicGrants?.isListed) return { ownership };
+  const changed = (old: BucketSettings) => {
+    if (ownership !== "BucketOwnerEnforced" || !old.publicGrants?.isListed) return withOwnership(old, ownership);
     throw new S3Error("InvalidBucketAclWithObjectOwnership", "A bucket with a public ACL cannot turn ACLs off.");
   };
   await buckets.changeEverywhere(request.bucket, changed, by);
@@ -192,6 +195,6 @@ export async function putOwnership(call: Call): Promise<S3Response> {
 export async function deleteOwnership(call: Call): Promise<S3Response> {
   const { buckets, request, by } = call;
   await requireMayUnblock(call);
-  await buckets.changeEverywhere(request.bucket, () => ({ ownership: undefined }), by);
+  await buckets.changeEverywhere(request.bucket, (old) => withOwnership(old, undefined), by);
   return { status: 204 };
 }

@@ -1,8 +1,8 @@
 /** Creates, lists and deletes buckets. */
 
+import { withOwnership } from "../../../core/bucket-settings/acl-consent.ts";
 import { OWNERSHIPS } from "../../../core/bucket-settings/settings.ts";
-import { requireMayGrant, requireMayRemove } from "../../iam/no-widening.ts";
-import { LISTINGS } from "../../iam/policy/actions.ts";
+import { requireMayRemove } from "../../iam/no-widening.ts";
 import { OWNER } from "../../s3-protocol/attributes.ts";
 import { XmlNode } from "../../s3-protocol/parse-xml.ts";
 import { invalidValue, refused, type S3Code, S3Error } from "../../s3-protocol/s3-error.ts";
@@ -24,14 +24,12 @@ export async function createBucket(call: Call): Promise<S3Response> {
   // That namespace promises that no other account can ever take the bucket's name.
   if (namespace === "account-regional") throw refused("the bucket namespace account-regional", " Use the namespace global.");
   const ownership = oneOf("x-amz-object-ownership", header(call, "x-amz-object-ownership"), OWNERSHIPS);
-  const isListed = publishes(call, header(call, "x-amz-acl"), { ownership });
+  // A new bucket ignores a public ACL, so this only refuses an invalid one.
+  publishes(call, header(call, "x-amz-acl"), { ownership });
   const hasLock = isTrue("x-amz-bucket-object-lock-enabled", header(call, "x-amz-bucket-object-lock-enabled"));
   const tags = (await call.document(new XmlNode(""))).first("Tags");
   if (tags?.first("Tag") !== undefined) await call.authorizer.require({ action: "TagResource", bucket, key: "" });
-  const opened = isListed ? LISTINGS.map((action) => ({ action, bucket })) : [];
-  requireMayGrant(call.authorizer.context, opened);
-  const publicGrants = isListed ? { id: call.random.hex(16), isListed } : undefined;
-  await buckets.create(bucket, by, hasLock, { ownership, publicGrants, tags: tags && bucketTagsIn(tags) });
+  await buckets.create(bucket, by, hasLock, { ...(ownership && withOwnership({}, ownership)), tags: tags && bucketTagsIn(tags) });
   return { headers: { location: `/${bucket}` } };
 }
 

@@ -56,7 +56,9 @@ const WithBlocks = v.object({ blocksCustomerKeys: v.array(v.string()) });
 function inCurrentForm(saved: SavedSettings): SavedSettings {
   const blocking = new Set(v.is(WithBlocks, saved.users) ? saved.users.blocksCustomerKeys : []);
   const buckets = saved.buckets.map((bucket) => {
-    const settings = Object.fromEntries(Object.entries(bucket.settings).filter(([name]) => !RETIRED_SETTINGS.includes(name)));
+    const kept = Object.entries(bucket.settings).filter(([name]) => !RETIRED_SETTINGS.includes(name));
+    const { aclConsent } = decodeSaved(bucket.settings);
+    const settings = { ...(aclConsent && { aclConsent }), ...Object.fromEntries(kept) };
     return { ...bucket, settings: blocking.has(bucket.name) ? { ...settings, blocksCustomerKeys: true } : settings };
   });
   return { ...saved, buckets };
@@ -71,14 +73,17 @@ export function parseSavedSettings(json: unknown): SavedSettings {
 
 /** @throws QdfsError WRONG_STATE: a setting is unknown, or would be replaced by its default */
 export function settingsOf({ name, settings }: SavedBucket): BucketSettings {
-  const decoded = decodeSettings(Buffer.from(JSON.stringify(settings)));
-  // In stored settings, `publicRead: false` revokes the public grants, but here it does not.
-  const { publicGrants } = decodeSettings(Buffer.from(JSON.stringify({ ...settings, publicRead: true })));
-  const result = { ...decoded, publicGrants };
+  const result = decodeSaved(settings);
   const values = new Map<string, unknown>(Object.entries(result));
   const lost = Object.keys(settings).find((one) => !isKnownSetting(one) || !isDeepStrictEqual(values.get(one), settings[one]));
   if (lost === undefined) return result;
   throw notUnderstood(`the setting ${JSON.stringify(lost)} of the bucket ${JSON.stringify(name)}`);
+}
+
+/** Decodes saved settings. In stored ones, `publicRead: false` revokes the public grants, but here it does not. */
+function decodeSaved(settings: SavedBucket["settings"]): BucketSettings {
+  const decoded = decodeSettings(Buffer.from(JSON.stringify({ ...settings, publicRead: true })));
+  return { ...decoded, publicRead: settings.publicRead === true };
 }
 
 const bucketIndexes = new WeakMap<readonly SavedBucket[], ReadonlyMap<string, SavedBucket>>();

@@ -29,7 +29,8 @@ public = storage(location="static", default_acl="public-read", querystring_auth=
 settings.configure(STORAGES={"default": storage(file_overwrite=False), "staticfiles": public})
 django.setup()
 media, static = storages["default"], storages["staticfiles"]
-media.bucket.create()
+media.bucket.create(ObjectOwnership="ObjectWriter")
+media.bucket.meta.client.delete_public_access_block(Bucket=media.bucket.name)
 
 name = media.save("uploads/naïve café+1.txt", ContentFile(b"private"))
 assert "AWSAccessKeyId=" in media.url(name), media.url(name)

@@ -21,7 +21,9 @@ diff -r --exclude=.git . ../files
 git annex drop --quiet --from store
 [ "$(aws s3 ls s3://git-annex | wc -l)" = 1 ] # annex-uuid
 
-# A published tree: each object has an ACL.
+# A published tree: each object has an ACL, which the bucket must allow.
+aws s3api create-bucket --bucket git-annex-site --object-ownership ObjectWriter
+aws s3api delete-public-access-block --bucket git-annex-site
 git annex initremote site "${s3[@]}" bucket=git-annex-site exporttree=yes public=yes publicurl="$AWS_ENDPOINT_URL/git-annex-site"
 git annex export main --to site
 curl -sf "$AWS_ENDPOINT_URL/git-annex-site/large" | cmp - large

@@ -91,7 +91,7 @@ export const INPUTS = [
     usedBy: /^(PutObject|CopyObject|CreateMultipartUpload|CreateBucket)$/,
     alsoUsedBy: /^Put(Object|Bucket)Acl$/,
     context: { "s3:x-amz-acl": "public-read" },
-    rights: (operation) => [operation === "CreateBucket" ? "PutBucketAcl" : "PutObjectAcl"],
+    rights: (operation) => (operation === "CreateBucket" ? [] : ["PutObjectAcl"]),
   },
   // A copy ignores this header unless its tagging directive is REPLACE, as in the next input.
   {

@@ -115,7 +115,11 @@ describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
       grantFindings({ publicAcls: await publicAcls(client, runtime) }).map((one) => one.kind),
       optionsOf(await new Buckets(client, runtime).require("acls")).public,
     ];
-    for (const path of ["/acls", "/acls/a"]) await put(path, { headers: { "x-amz-acl": "public-read" } });
+    const headers = { "x-amz-acl": "public-read" };
+    await put("/acls", {});
+    await world.served.honorAcls("acls");
+    await put("/acls", { query: { acl: "" }, headers });
+    await put("/acls/a", { headers });
     expect(await reports()).toEqual([200, ["bucket-acl", "object-acl"], ["public-by-acl"], "custom"]);
     await put("/acls", {
       query: { publicAccessBlock: "" },

@@ -70,7 +70,7 @@ function evaluateForUser(statements, asked, operation) {
 /** Whether the request can open a bucket to others, for which a user needs further rights (users.test.ts). */
 function mayOpen(operation, inputs) {
   const isPublic = inputs.some(({ headers }) => headers?.["x-amz-acl"] === "public-read");
-  return /^(?:Put|Delete)BucketOwnership/.test(operation) || (isPublic && /Acl$|^CreateBucket$/.test(operation));
+  return /^(?:Put|Delete)BucketOwnership/.test(operation) || (isPublic && /Acl$/.test(operation));
 }
 
 const NAMES = Object.keys(OPERATIONS);
@@ -160,6 +160,7 @@ async function explore(seed, { rounds, callersPerRound }) {
   const draw = (arbitrary) => fc.sample(fc.noBias(arbitrary), { seed: seed * 100_003 + ++draws, numRuns: 1 })[0];
   const bucket = `seed-${seed}`;
   await world.makeBucket(bucket);
+  await world.served.honorAcls(bucket);
   const scene = { bucket, source: await world.putObject(bucket, "secret"), object: await world.putObject(bucket, "public") };
   const [violations, verdicts] = [[], new Set()];
 

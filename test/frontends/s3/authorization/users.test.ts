@@ -239,6 +239,7 @@ describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
   rule("a user cannot widen its rights with a bucket policy, an ACL or the public access block", async () => {
     const { bucket, get } = await scene();
     const open = policyOf(bucket, { ...allow("s3:GetObject", `${bucket}/*`), Principal: "*" });
+    await world.served.honorAcls(bucket);
     const limited = await world.user([ALL, deny(["s3:GetObject", "s3:ListBucket"], bucket, `${bucket}/folder/*`)]);
     const acl = { method: "PUT", query: { acl: "" }, headers: { "x-amz-acl": "public-read" } };
     const unblock = { method: "DELETE", path: `/${bucket}`, query: { publicAccessBlock: "" } };
@@ -246,8 +247,7 @@ describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
       expect(await status(limited, request)).toBe(403);
     expect(await status(undefined, get)).toBe(403);
     const withoutVersions = await world.user([ALL, deny("s3:ListBucketVersions", "*")]);
-    for (const request of [{ ...acl, path: `/${bucket}` }, { ...acl, query: {}, path: `/${bucket}-new` }, unblock])
-      expect(await status(withoutVersions, request)).toBe(403);
+    for (const request of [{ ...acl, path: `/${bucket}` }, unblock]) expect(await status(withoutVersions, request)).toBe(403);
 
     const owner = await world.user([allow("s3:*", bucket, `${bucket}/*`)]);
     expect(await status(await world.session(owner, [ALL]), open)).toBe(403);

@@ -175,11 +175,6 @@ for (const service of SERVICES) {
       for (const key of KEYS.slice(0, 4)) expect(await textOf(cluster, `${top}/${key}`)).toBe(key);
       expect((await cluster.ok(["cat", `${top}/large`])).stdout.equals(large)).toBe(true);
       expect(await cluster.rows(["trash", top])).toMatchObject([{ path: `${top}/gone` }]);
-      await client.send(new PutObjectCommand({ Bucket: "old", Key: "invoice", Body: "private", ACL: "public-read" }));
-      if (service.name === "garage") expect((await fetch(`${endpoint}/old/invoice`)).ok).toBe(false);
-      const { stderr } = await cluster.ok(["import", "s3://old/invoice", `/${service.name}-acls`], { env });
-      expect(stderr).toContain(`qdfs bucket set ${service.name}-acls --public-acls honor`);
-      await cluster.ok(["bucket", "set", `${service.name}-acls`, "--public-acls", "honor"]);
       if (!service.hasVersions) return;
 
       await client.send(new CreateBucketCommand({ Bucket: "kept" }));

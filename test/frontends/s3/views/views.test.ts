@@ -40,6 +40,7 @@ beforeAll(async () => {
   world = await World.start();
   buckets = new Buckets(world.served.client, runtime);
   await buckets.create("photos", "", false, { keep: { forMs: DAY_MS, sinceMs: Date.now(), isOwn: true } });
+  await world.served.honorAcls("photos");
   await buckets.create("plain", "");
   const headers = { "x-amz-tagging": "team=old", "x-amz-meta-note": "old", "x-amz-acl": "public-read" };
   for (const key of ["same", "changed", "restored", "gone/a", "before/a"])

@@ -37,6 +37,7 @@ async function fill(store: Store, isSecure: boolean) {
   for (const [index, author] of [store.s3.gateway, app, bert, revoked].entries()) {
     const bucket = BUCKETS[index];
     await store.ok("PUT", `/${bucket}`);
+    await store.s3.honorAcls(bucket);
     for (const key of OBJECTS)
       await store.ok("PUT", `/${bucket}/${key}`, key, key === "acl" ? { "x-amz-acl": "public-read" } : {});
     expect(await store.status(author, "PUT", `/${bucket}?policy`, policy(bucket))).toBe(204);

@@ -39,6 +39,7 @@ test.if(LONG)("a revoked user that returns is named with all buckets that have d
 test.if(LONG)("a file that returns with its public ACL is named, although its bucket does not change", async () => {
   await using store = await startStore();
   await store.ok("PUT", "/docs");
+  await store.s3.honorAcls("docs");
   await store.ok("PUT", "/docs/a", "saved", { "x-amz-acl": "public-read" });
   const source = await store.save();
   await store.ok("PUT", "/docs/a", "private");

@@ -118,7 +118,7 @@ function StrictRules(props: OptionProps) {
     <FormSetting
       label="Strict rules"
       value={labels[strict]}
-      about="With strict rules, the quota, the default retention and the read-only state of a mirror's target also bind qdfs commands, the library, gRPC and all mounts. Once you turn them on, the servers cannot go back to a version before 0.6.0."
+      about="With strict rules, the quota, the default retention and the read-only state of a mirror's target also bind qdfs commands, the library, gRPC and all mounts."
       mayChange
       onSave={(fields) => saveOption(props, "strict", strict, fields.strict)}
     >
@@ -138,7 +138,7 @@ function Quota(props: OptionProps) {
     <FormSetting
       label="Quota"
       value={shown || "None"}
-      about="The quota limits S3 clients, mounts and the web console. With strict rules, it limits all writers."
+      about="The quota limits all writers. Without strict rules, it limits only S3 clients, mounts and the web console."
       mayChange
       onSave={save}
     >
