@@ -15,7 +15,6 @@ import { keyFromSeed } from "../core/access/keys.ts";
 import { tokenIn } from "../core/access/token.ts";
 import { parseAddresses } from "../core/base/units.ts";
 import { VERSION } from "../core/base/version.ts";
-import { STORE_LEVEL } from "../core/cluster/levels/store-level.ts";
 import type { Credentials, LocalChunkFiles, ReadResident, Runtime } from "../core/ports.ts";
 import { SecurityMode } from "../core/wire/generated/messages.ts";
 import { type Assembly, assemble, type Connections } from "./assemble.ts";
@@ -121,7 +120,7 @@ function connectionsWith(
       new WebSocketSessionDialer(
         runtime,
         counter,
-        () => ({ clusterId: clusterId(), node: 0, version: VERSION, storeLevel: STORE_LEVEL }),
+        () => ({ clusterId: clusterId(), node: 0, version: VERSION }),
         undefined,
         credentials,
       ),

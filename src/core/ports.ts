@@ -97,6 +97,8 @@ export interface Runtime {
   readonly tracer?: Tracer | undefined;
   /** Undefined: this process never rests. */
   readonly rest?: Rest | undefined;
+  /** Set only for a simulated process that plays another release (P45). */
+  readonly storeLevel?: number | undefined;
 }
 
 /** The Lamport counter of this process. Every batch carries it, and the receiver continues from the higher one. */
@@ -191,8 +193,6 @@ export interface Caller {
   readonly address: string;
   /** The number of a DataNode. 0: anybody else. */
   readonly node: NodeNumber;
-  /** The highest store level that the caller knows (P45). Undefined: the request has not come through a session. */
-  readonly storeLevel?: number;
   /**
    * What the caller has proved to be, and so may do (access/table.ts). Undefined: it has proved nothing, and everything is
    * allowed, because the cluster is open, or only becoming secure.

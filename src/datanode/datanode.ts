@@ -187,12 +187,12 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
   }
 
   /** Follows a restarted or rebuilt SuperNode, and uses the address that it gives. */
-  async follow({ clusterId, generation, life, supernode, lives, dryRun, storeLevel }: FollowRequest): Promise<FollowReply> {
+  async follow({ clusterId, generation, life, supernode, lives, dryRun }: FollowRequest): Promise<FollowReply> {
     const { clusterId: own } = this.#parts.maps.map;
     if (clusterId !== own) throw new QdfsError("WRONG_CLUSTER", `this DataNode belongs to cluster ${own}, not ${clusterId}`);
     this.#use("a SuperNode has started");
     checkFollow({ generation, life, supernode }, this.#parts.maps.generation);
-    const map = await this.#parts.maps.follow({ generation, incarnation: life, supernode }, lives, dryRun, storeLevel);
+    const map = await this.#parts.maps.follow({ generation, incarnation: life, supernode }, lives, dryRun);
     this.#given.supernodes.know(knownSuperNodes(this.#given.store));
     return { map, number: this.#parts.maps.self, diskId: this.#given.diskId };
   }

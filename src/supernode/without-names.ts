@@ -21,6 +21,7 @@ const NAMELESS: readonly string[] = [
   "repair-waits",
   "replacement-waits",
   "not-admitted",
+  "other-level",
   "refused",
   "elsewhere",
 ] satisfies readonly AlarmKind[];

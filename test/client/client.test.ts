@@ -1,7 +1,6 @@
 import { expect, test } from "bun:test";
 import type { Client } from "../../src/client/client.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
-import { FORMAT_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
 import { PATH_BYTES_MAX, RETRY_BASE_MS } from "../../src/core/limits.ts";
 import { ABSENT } from "../../src/core/register/ballot.ts";
 import { NodeState } from "../../src/core/wire/generated/messages.ts";
@@ -148,7 +147,7 @@ test("stat shows what each replica holds", async () => {
 });
 
 test("a move removes exactly what it copied", async () => {
-  const c = testCluster(() => testMap({ format: FORMAT_LEVEL }));
+  const c = testCluster(() => testMap());
   for (const node of [1, 2, 3]) {
     c.sessions.scripts.set(node, ({ read, mutate }) => (read ? held(head, bytes) : mutate ? mutated(mutate, 3) : silence()));
   }
@@ -169,7 +168,7 @@ test("files are not copied while a DataNode runs a program that cannot share chu
 });
 
 test("a move of a file that changes meanwhile keeps both files", async () => {
-  const c = testCluster(() => testMap({ format: FORMAT_LEVEL }));
+  const c = testCluster(() => testMap());
   for (const node of [1, 2, 3]) {
     c.sessions.scripts.set(node, ({ read, mutate }) => {
       if (read) return held(head, bytes);

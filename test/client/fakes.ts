@@ -8,6 +8,7 @@ import { NO_BYTES } from "../../src/core/base/bytes.ts";
 import { checksumOf, sha256, warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "../../src/core/base/ids.ts";
+import { STORE_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
 import { PARTITIONS } from "../../src/core/limits.ts";
 import type {
   BulkClient,
@@ -58,8 +59,6 @@ export function testNode(number: NodeNumber, state: Node["state"] = 0): Node {
     hostId: "",
     run: null,
     entering: 0,
-    format: 0,
-    storeLevel: 0,
     encrypted: false,
     vacated: "",
   };
@@ -110,8 +109,7 @@ export function testMap(changes: Partial<ClusterMap> = {}, configuration?: Confi
     security: null,
     signature: null,
     accounts: [],
-    format: 0,
-    storeLevel: 0,
+    storeLevel: STORE_LEVEL,
     encrypted: false,
     lives: [],
     weightsBySize: false,

@@ -25,9 +25,8 @@ import { MemoryCluster } from "../datanode/memory-cluster.ts";
 
 const LARGEST = Buffer.alloc(LARGE_INLINE_BYTES_MAX, "photo");
 
-async function store({ nodes = 1, level = 6, keepVersions = 3, autoPurge = false } = {}) {
+async function store({ nodes = 1, keepVersions = 3, autoPurge = false } = {}) {
   const cluster = new MemoryCluster({ n: 1, w: 1, r: 1, nodes, keepVersions, autoPurge, chunkSizeBytes: CHUNK_BYTES_DEFAULT });
-  await cluster.until(cluster.superNode.upgradeStore({ level: 6, dryRun: level < 6 }));
   cluster.runtime.advance(2 * HEARTBEAT_MS);
   await warmUpChecksums(4);
   const client = await cluster.client();
@@ -49,12 +48,11 @@ test("content up to the higher limit is inline if its size is known", async () =
   expect(LARGEST.equals((await cluster.until(client.read("/a"))).bytes)).toBe(true);
 });
 
-test("a store below level 6, or with several DataNodes, keeps its limit", async () => {
-  expect(await (await store({ level: 5 })).isPutInline(LARGEST)).toBe(false);
+test("a store with several DataNodes keeps its limit", async () => {
   expect(await (await store({ nodes: 2 })).isPutInline(LARGEST)).toBe(false);
 });
 
-test("a DataNode accepts such content only at level 6, but also when the store has grown", async () => {
+test("a DataNode accepts such content also when the store has grown", async () => {
   const { head, isPutInline } = await store();
   await isPutInline(LARGEST);
   const stored = await head("/a");
@@ -64,7 +62,6 @@ test("a DataNode accepts such content only at level 6, but also when the store h
     return () => checkReinstate({ path: "/a", version, content }, map);
   };
   expect(await check({ nodes: 2 }, LARGEST)).not.toThrow();
-  expect(await check({ level: 5 }, LARGEST)).toThrow("inline content has");
   expect(await check({}, Buffer.alloc(LARGEST.length + 1))).toThrow("inline content has");
 });
 

@@ -9,7 +9,7 @@ import { MapHolder } from "../../src/client/cluster/map-holder.ts";
 import { sleep } from "../../src/core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { checkedMap } from "../../src/core/cluster/levels/check-map.ts";
-import { FORMAT_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
+import { STORE_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
 import { HEDGE_MS } from "../../src/core/limits.ts";
 import { HeardCounter } from "../../src/core/register/heard-counter.ts";
 import type { ClusterMap } from "../../src/core/wire/generated/messages.ts";
@@ -116,7 +116,7 @@ test("a map is never replaced by an older one, nor by another cluster's", async 
 });
 
 test("a client that is too old for the formats of its cluster says so, at once and later, but ignores other clusters", async () => {
-  const newer = (changes: Partial<ClusterMap>) => checkedMap(testMap({ version: 2, format: FORMAT_LEVEL + 1, ...changes }));
+  const newer = (changes: Partial<ClusterMap>) => checkedMap(testMap({ version: 2, storeLevel: STORE_LEVEL + 1, ...changes }));
   const late = testCluster(() => newer({}));
   const error = await late.failure(late.client());
   expect([error.code, error.message]).toEqual(["CLIENT_TOO_OLD", expect.stringContaining("Install a newer version of qdfs")]);

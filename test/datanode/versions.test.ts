@@ -4,7 +4,6 @@ import type { Client } from "../../src/client/client.ts";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { archivedName, bucketName } from "../../src/core/base/register-name.ts";
-import { FORMAT_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../src/core/cluster/map/map.ts";
 import { LOCK } from "../../src/core/cluster/retention/locks.ts";
 import { HEAD_BYTES_MAX, METADATA_BYTES_MAX, SETTINGS_KNOWN_MS } from "../../src/core/limits.ts";
@@ -354,27 +353,6 @@ test("restoring a deleted file does not replace a version that somebody writes m
   });
   expect(await until(codeFrom(client.restore("/b/f", 0)))).toBe("VERSION_DIFFERS");
   expect([...(await until(client.read("/b/f"))).bytes]).toStrictEqual([...contentOf(3)]);
-});
-
-test("a coordinator that does not know yet that buckets can have versioning drops nothing", async () => {
-  await warmUpChecksums(8);
-  const cluster = new MemoryCluster({ n: 3, w: 2, r: 2, upgrades: true });
-  const until: MemoryCluster["until"] = (promise) => cluster.until(promise);
-  for (const upgraded of [1, 3, 2]) {
-    if (upgraded === 2) cluster.network.setCut("super:1", cluster.member(1).proc.endpoint, true);
-    cluster.crash(upgraded);
-    cluster.restart(upgraded);
-    cluster.runtime.advance(3_000);
-  }
-  expect([1, 2].map((number) => cluster.member(number).store.diskState.map?.format)).toEqual([1, FORMAT_LEVEL]);
-  const client = await cluster.client();
-  await until(client.put(bucketName("/b"), settings({ fromMs: 0 })));
-  for (const other of [2, 3]) cluster.network.setCut("client", `dn-${other}:1`, true); // so that dn-1 is the coordinator
-  for (let more = 0; more < 25; more += 1) await until(codeFrom(client.put("/b/f", contentOf(1)))); // one fails, and shows the map
-  const reader = await cluster.client("reader");
-  const kept = (await until(reader.versions("/b/f"))).map(({ version }) => version);
-  expect(kept.length).toBeGreaterThan(20);
-  expect(kept.at(-1)).toBe(1);
 });
 
 test.if(LONG)(

@@ -8,7 +8,6 @@ import { SessionBudget } from "../../src/adapters/transport/session/budget.ts";
 import { Gatekeeper } from "../../src/core/access/gatekeeper.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { parseAddress } from "../../src/core/base/units.ts";
-import { STORE_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
 import type { SessionHandler } from "../../src/core/ports.ts";
 import { HeardCounter } from "../../src/core/register/heard-counter.ts";
 import { mapCodec } from "../../src/core/wire/codec.ts";
@@ -51,7 +50,7 @@ export async function startImpostor({ dataDir, grpc, http }: ServedDataNode, map
     request: ({ map: asked }, answer) =>
       answer(asked ? { map: { generation, version, map: mapCodec.encode(map) } } : failureAnswer(REFUSAL)),
   };
-  const hello = () => ({ clusterId, node: 1, version: "", storeLevel: STORE_LEVEL });
+  const hello = () => ({ clusterId, node: 1, version: "" });
   const services = {
     sessions: { handler, hello, counter: new HeardCounter(), budget: new SessionBudget() },
     control: {

@@ -542,14 +542,6 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     test: "test/datanode/versions.test.ts",
   },
   {
-    name: "level-without-a-fence",
-    wrong: "a coordinator that missed the map with a new format level changes files (P37)",
-    edits: [
-      { file: "src/core/cluster/levels/store-level.ts", find: "map.partitions.map(renumbered)", replace: "map.partitions" },
-    ],
-    test: "test/datanode/versions.test.ts",
-  },
-  {
     name: "restart-taken-for-a-recovery",
     wrong: "a DataNode without a map of its generation takes that of any incarnation, whichever it has promised to follow (P36)",
     edits: [
@@ -560,56 +552,6 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
       },
     ],
     test: "test/datanode/membership/adopted-map.test.ts",
-  },
-  {
-    name: "store-level-falls",
-    wrong: "a DataNode adopts a map with a lower store level (P45)",
-    edits: [
-      {
-        file: "src/datanode/membership/adopted-map.ts",
-        find: "if (storeLevelOf(map) < storeLevelOf(this.#map)) return;",
-        replace: "",
-      },
-    ],
-    test: "test/datanode/membership/store-level.test.ts",
-  },
-  {
-    name: "older-supernode-followed",
-    wrong: "a DataNode follows a SuperNode that does not know the store level (P45)",
-    edits: [
-      {
-        file: "src/datanode/membership/adopted-map.ts",
-        find: 'refuseOlderServer(this.#map, "this SuperNode", storeLevel);',
-        replace: "",
-      },
-    ],
-    test: "test/datanode/membership/store-level.test.ts",
-  },
-  {
-    name: "older-coordinator-heard",
-    wrong: "a replica takes proposals of a DataNode that does not know the store level (P45)",
-    edits: [{ file: "src/datanode/dispatcher.ts", find: "?? olderCallerError(request, caller, map)", replace: "" }],
-    test: "test/datanode/membership/store-level.test.ts",
-  },
-  {
-    name: "store-upgraded-unasked",
-    wrong: "the first use of a feature raises the store to a level that needs the administrator's command (P45)",
-    edits: [
-      { file: "src/core/cluster/levels/store-level.ts", find: "FIRST_USE_LEVEL_MAX = 5", replace: "FIRST_USE_LEVEL_MAX = 6" },
-    ],
-    test: "test/supernode/upgrade-store.test.ts",
-  },
-  {
-    name: "store-level-without-a-fence",
-    wrong: "a coordinator that missed the map with a new store level changes files (P45)",
-    edits: [
-      {
-        file: "src/core/cluster/levels/store-level.ts",
-        find: "storeLevel: level, partitions: map.partitions.map(renumbered)",
-        replace: "storeLevel: level",
-      },
-    ],
-    test: "test/datanode/membership/store-level.test.ts",
   },
   {
     name: "combined-bytes-not-settled",

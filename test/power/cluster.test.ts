@@ -219,7 +219,6 @@ test.skipIf(!canLosePower || !LONG).each(["plain", "encrypted"])(
 /** Resolves with what was wrong after four outages during puts of which two in five are written as shards. */
 async function loseUnderDirectPuts(disks: PowerDisks): Promise<readonly string[]> {
   await using cluster = await startOn(disks, NODES);
-  await cluster.ok(["upgrade-store"]);
   await cluster.ok(["storage", "set", "2+1", "--direct-shards", "--accept-risk", "--until-done"]);
   return await withClient(cluster.nodes, async (client) => {
     const medium = { sizesBytes: [MIB, MIB + 1], share: 0.4 };

@@ -83,7 +83,6 @@ describe.skipIf(!canLosePower)("after a power loss", () => {
     await using disks = new PowerDisks();
     const dataDir = join(disks.add("dn1"), "data");
     await using cluster = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1", dataDirs: [dataDir] });
-    await cluster.ok(["upgrade-store"]);
     const runtime = realRuntime("quiet");
     const answered = new Set<string>();
     const localFiles = (disk: string): LocalChunkFiles | undefined => {

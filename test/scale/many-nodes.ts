@@ -8,7 +8,6 @@ import { SessionBudget } from "../../src/adapters/transport/session/budget.ts";
 import { NO_BYTES } from "../../src/core/base/bytes.ts";
 import { sleep } from "../../src/core/base/concurrency/sleep.ts";
 import { formatSize } from "../../src/core/base/units.ts";
-import { FORMAT_LEVEL, STORE_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
 import { replicasOf } from "../../src/core/cluster/map/map.ts";
 import { firstAssignment } from "../../src/core/cluster/map/placement.ts";
 import { HEARTBEAT_MS } from "../../src/core/limits.ts";
@@ -40,8 +39,7 @@ function mapOf(count: number) {
   const nodes = Array.from({ length: count }, (_, index) => {
     const [host, id] = [`10.10.${100 + (index >> 7)}.${100 + (index % 128)}`, String(index).padStart(16, "0")];
     const place = { grpc: `${host}:7101`, http: `${host}:7181`, zone: `rack-${index % 20}`, hostId: id, weight: 1 };
-    const levels = { format: FORMAT_LEVEL, storeLevel: STORE_LEVEL };
-    return { number: index + 1, ...place, ...levels, state: NodeState.UP, diskId: id, run: { id, from: 1 } };
+    return { number: index + 1, ...place, state: NodeState.UP, diskId: id, run: { id, from: 1 } };
   });
   return { ...first, nodes, nextNode: count + 1, partitions: firstAssignment(nodes, QUORUM) };
 }

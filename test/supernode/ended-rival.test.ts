@@ -1,6 +1,5 @@
 import { beforeAll, expect, test } from "bun:test";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
-import { STORE_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
 import { withNewIncarnation } from "../../src/supernode/membership/incarnations.ts";
 import { ANYONE } from "../client/fakes.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
@@ -19,7 +18,7 @@ test("when a copy of the SuperNode wins half of the DataNodes and ends, the alar
 
   // The copy ends before it has issued a map.
   const { clusterId, generation, lives } = withNewIncarnation(cluster.map, "c".repeat(16));
-  const request = { clusterId, generation, lives, life: lives.at(-1).id, supernode: "copy:1", storeLevel: STORE_LEVEL };
+  const request = { clusterId, generation, lives, life: lives.at(-1).id, supernode: "copy:1" };
   for (const number of [1, 2]) await cluster.until(cluster.member(number).node.follow(request, ANYONE));
   const raised = (await alarms()).join("\n");
   for (const name of ["dn-1", "dn-2"]) expect(raised).toMatch(new RegExp(`${name}.*follows another SuperNode.*--recover-from`));

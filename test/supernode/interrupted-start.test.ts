@@ -14,9 +14,9 @@ async function afterPromisesTo(supernode: string) {
   const { map } = voter.superNode;
   const begun = withNewIncarnation(map, "interrupted");
   cluster.kill(voter, standby);
-  const { clusterId, generation, lives, storeLevel } = begun;
+  const { clusterId, generation, lives } = begun;
   for (const { node } of cluster.dataNodes)
-    await cluster.until(node.follow({ clusterId, generation, lives, storeLevel, life: "interrupted", supernode }));
+    await cluster.until(node.follow({ clusterId, generation, lives, life: "interrupted", supernode }));
   return { cluster, voter, standby, map, unheard: renumberedIncarnation(begun, false) };
 }
 

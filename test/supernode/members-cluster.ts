@@ -8,7 +8,6 @@ import { type MemoryListener, MemoryNetwork } from "../../src/adapters/transport
 import { MemorySessionDialer } from "../../src/adapters/transport/memory/session.ts";
 import { SessionBudget } from "../../src/adapters/transport/session/budget.ts";
 import { codeOf } from "../../src/core/base/errors.ts";
-import { FORMAT_LEVEL, STORE_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
 import { votersOf } from "../../src/core/cluster/map/supernodes.ts";
 import type { Retention } from "../../src/core/cluster/retention/retention.ts";
 import { HeardCounter } from "../../src/core/register/heard-counter.ts";
@@ -121,7 +120,7 @@ export class MembersCluster {
       const own = { diskId, incarnation: runtime.endpoint, alone: true, early: front, address, timeoutMs: 5_000 };
       const map = first ?? (await beginMap({ runtime, control, maps, ...flags, join, ...own }));
       const counter = new HeardCounter();
-      const hello = () => ({ clusterId: map.clusterId, node: 0, version: "test", storeLevel: STORE_LEVEL });
+      const hello = () => ({ clusterId: map.clusterId, node: 0, version: "test" });
       const dialer = new MemorySessionDialer(this.network, runtime.endpoint, runtime, counter, hello);
       const sign = (issued: ClusterMap) => signed(this.#noted(issued));
       const stores = { maps, events, catalogue: new MemoryCatalogueStore(this.#starts.toString(16)) };
@@ -149,7 +148,7 @@ export class MembersCluster {
     const machine = { host: `dn-${number}`, disk };
     this.dataNodes.push(machine);
     const addresses = { grpc: `${machine.host}:1`, http: `${machine.host}:2`, supernodes: () => ["s1:1"] };
-    const program = { clusterId: "simulated", repairedBy: "comparing", version: "test", format: FORMAT_LEVEL };
+    const program = { clusterId: "simulated", repairedBy: "comparing", version: "test" };
     const onFatal = (error: unknown) => void this.failures.push(error);
     const node = await dataNodeOn({ disk, proc: this.#begin(machine), network, ...addresses, ...program, onFatal });
     const sessions = {

@@ -6,7 +6,6 @@ import { NO_BYTES } from "../../src/core/base/bytes.ts";
 import { sleep } from "../../src/core/base/concurrency/sleep.ts";
 import { codeOf, type ErrorCode, messageOf, QdfsError } from "../../src/core/base/errors.ts";
 import type { NodeNumber, Path } from "../../src/core/base/ids.ts";
-import { FORMAT_LEVEL, STORE_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
 import { partitionOf } from "../../src/core/cluster/map/map.ts";
 import { parseQuorumSpec } from "../../src/core/cluster/quorum/quorum-spec.ts";
 import type { Session, SessionDialer } from "../../src/core/ports.ts";
@@ -97,8 +96,6 @@ export class ScriptedNode {
   sequence = 0;
   /** The ID of its incarnation. */
   run: string | undefined;
-  /** The highest format level of its program. */
-  format = FORMAT_LEVEL;
   /** Further fields of its heartbeats. */
   report: () => Partial<HeartbeatRequest> = () => ({});
   /** The generation of the SuperNode that it follows. */
@@ -245,7 +242,7 @@ export class ScriptedCluster implements SessionDialer {
   }
 
   async join(node: ScriptedNode, changes: Partial<JoinRequest> = {}): Promise<void> {
-    const reply = await this.until(this.superNode.join({ ...joinRequest(node), format: node.format, ...changes }));
+    const reply = await this.until(this.superNode.join({ ...joinRequest(node), ...changes }));
     node.number = reply.number;
   }
 
@@ -253,7 +250,7 @@ export class ScriptedCluster implements SessionDialer {
     this.runtime.timers.after(500, () => {
       this.#beat(node);
       if (node.reach !== "up" || node.number === 0) return;
-      this.superNode.heartbeat(heartbeat(node.number, { format: node.format, ...node.report() })).catch(() => undefined);
+      this.superNode.heartbeat(heartbeat(node.number, { ...node.report() })).catch(() => undefined);
     });
   }
 
@@ -391,8 +388,6 @@ export function joinRequest(node: Pick<ScriptedNode, "number" | "diskId" | "grpc
     weight: 1,
     capacityBytes: 0,
     version: "test",
-    format: FORMAT_LEVEL,
-    storeLevel: STORE_LEVEL,
     mapGeneration: 0,
     runs: [],
     alone: false,
@@ -412,8 +407,6 @@ export function heartbeat(number: NodeNumber, changes: Partial<HeartbeatRequest>
     freeBytes: 2 ** 39,
     alarms: [],
     version: "test",
-    format: FORMAT_LEVEL,
-    storeLevel: STORE_LEVEL,
     leaving: false,
     run: "",
     commits: 0,

@@ -13,7 +13,6 @@ import { type Token, tokenIn } from "../../src/core/access/token.ts";
 import { checksumOf } from "../../src/core/base/checksum.ts";
 import { messageOf, QdfsError } from "../../src/core/base/errors.ts";
 import type { Path } from "../../src/core/base/ids.ts";
-import { STORE_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
 import type { ControlConnection, Credentials, DiskWitness, LamportCounter } from "../../src/core/ports.ts";
 import { HeardCounter } from "../../src/core/register/heard-counter.ts";
 import { mapCodec } from "../../src/core/wire/codec.ts";
@@ -34,7 +33,7 @@ export class Intruder implements Disposable {
 
   /** `node`: the number of the DataNode that it claims to be; 0: none. */
   constructor(credentials: Credentials, node = 0, counter: LamportCounter = new HeardCounter()) {
-    const hello = () => ({ clusterId: "", node, version: "", storeLevel: STORE_LEVEL });
+    const hello = () => ({ clusterId: "", node, version: "" });
     this.#sessions = new WebSocketSessionDialer(runtime, counter, hello, undefined, credentials);
     this.#control = new HttpControlDialer(runtime, credentials);
     this.bulk = new HttpBulkClient(runtime, credentials);
@@ -73,7 +72,7 @@ export async function credentialsIn(text: string): Promise<Credentials> {
 
 /** Connects as this DataNode, and refuses the disk of the one at `address`. Resolves with what our side then says. */
 export async function refuseDisk(address: string, node: number, credentials: Credentials): Promise<string> {
-  const hello = () => ({ clusterId: "", node, version: "", storeLevel: STORE_LEVEL });
+  const hello = () => ({ clusterId: "", node, version: "" });
   const disks: DiskWitness = {
     commits: () => 1,
     signedCommits: () => undefined,

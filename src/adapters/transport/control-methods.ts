@@ -3,6 +3,7 @@
 import { CONTROL_CALLS, callRefusalOf } from "../../core/access/control-calls.ts";
 import { withoutAccounts } from "../../core/access/map-signature.ts";
 import { checkedMap } from "../../core/cluster/levels/check-map.ts";
+import { requireSameLevel, STORE_LEVEL, storeLevelOf, tooOldError } from "../../core/cluster/levels/store-level.ts";
 import type { Caller, Credentials, Handlers } from "../../core/ports.ts";
 import {
   type AnswerOf,
@@ -24,7 +25,10 @@ export interface ServedMethod {
   readonly path: string;
   /** True if the method's request may be as large as a reply. */
   readonly isLarge: boolean;
-  readonly run: (request: Uint8Array, caller: Caller) => Promise<Buffer>;
+  /** `level` is the caller's store level. */
+  readonly run: (request: Uint8Array, caller: Caller, level: number) => Promise<Buffer>;
+  /** True if only servers make this call. */
+  readonly isAmongServers: boolean;
 }
 
 /** HTTP and gRPC use the same path. */
@@ -32,24 +36,42 @@ export function pathOf(name: CallName): string {
   return `/qdfs.v1.${methodOf(name)}`;
 }
 
-function served<Name extends CallName>(name: Name, handler: Handlers<CallName>[Name], api: ControlApi): ServedMethod {
+function served<Name extends CallName>(
+  name: Name,
+  handler: Handlers<CallName>[Name],
+  api: ControlApi,
+  ownLevel: number,
+): ServedMethod {
   const path = pathOf(name);
   const { request, answer } = codecsOf(name);
   const encodePage = CONTROL_CALLS[name].paging?.encoder(answer);
   return {
     path,
     isLarge: CONTROL_CALLS[name].isLarge ?? false,
-    run: async (bytes, caller) => {
+    isAmongServers: CONTROL_CALLS[name].roles.every((role) => role === "supernode" || role === "datanode"),
+    run: async (bytes, caller, level) => {
       const refusal = callRefusalOf(name, caller);
       if (refusal !== undefined) {
         caller.note?.({ what: methodOf(name), outcome: refusal.code });
         throw refusal;
       }
+      if (name === "getMap" && level < ownLevel) await refuseOnceRaised(api, caller, ownLevel);
+      requireSameLevel("CLUSTER_UNREACHABLE", { server: ownLevel, caller: level });
       const asked = request.decode(bytes);
       const reply: AnswerOf<Name> = await handler.call(api, asked, caller);
       return encodePage ? encodePage(reply, asked) : answer.encode(reply);
     },
   };
+}
+
+/**
+ * Until the map has this server's level, an older client may go on with the older servers. From then on it has to stop, which it
+ * does when it is refused the map. An older server only finds this one unreachable, so it keeps running, and is seen to be old.
+ * @throws QdfsError CLIENT_TOO_OLD
+ */
+async function refuseOnceRaised(api: ControlApi, caller: Caller, ownLevel: number): Promise<void> {
+  const { map } = await api.getMap({}, caller);
+  if (storeLevelOf(map) === ownLevel) throw tooOldError(map);
 }
 
 /** Adds the caller's permissions to a map reply, and removes the accounts for readers, editors, writers and gateways. */
@@ -60,11 +82,11 @@ function shownTo({ grant }: Caller, reply: MapReply): MapReply {
   return { ...reply, grant, map: isOther ? withoutAccounts(map) : map };
 }
 
-export function servedMethods(api: ControlApi): readonly ServedMethod[] {
+export function servedMethods(api: ControlApi, ownLevel: number = STORE_LEVEL): readonly ServedMethod[] {
   const getMap: ControlApi["getMap"] = async (request, caller) => shownTo(caller, await api.getMap(request, caller));
   return CALL_NAMES.flatMap((name) => {
     const handler = name === "getMap" ? getMap : api[name];
-    return handler === undefined ? [] : [served(name, handler, api)];
+    return handler === undefined ? [] : [served(name, handler, api, ownLevel)];
   });
 }
 

@@ -248,12 +248,6 @@ export const VERBS: readonly Verb[] = [
     load: async () => (await import("../commands/maintenance/scrub.ts")).ScrubCommand,
   },
   {
-    name: "upgrade-store",
-    category: "Routine maintenance",
-    summary: "use the newest formats, which rules out a rollback",
-    load: async () => (await import("../commands/maintenance/upgrade-store.ts")).UpgradeStoreCommand,
-  },
-  {
     name: "repair",
     category: "After a failure",
     summary: "compare all replicas of a file, and repair bad ones",

@@ -6,6 +6,7 @@
 import { codeOf, ignoreFailure, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { withHealth } from "../../core/cluster/health/health.ts";
+import { otherLevelIn } from "../../core/cluster/levels/store-level.ts";
 import { forkAmong, type NodeHistory } from "../../core/cluster/map/fork.ts";
 import { isNewerMap } from "../../core/cluster/map/map.ts";
 import { hasSeveral, superNodeName, superNodesOf } from "../../core/cluster/map/supernodes.ts";
@@ -59,8 +60,9 @@ export interface ExaminePorts extends ReadPorts {
 export async function examine(ports: ExaminePorts, filesMax: number, questions = DOCTOR_CLOCK_QUESTIONS): Promise<Observations> {
   const { holder, superNodes } = ports;
   const asked = new Map<string, Promise<Told | string>>();
+  const levels = new Map<string, number | undefined>();
   const ask = (address: string) => {
-    const known = asked.get(address) ?? question(ports, address, questions);
+    const known = asked.get(address) ?? question(ports, address, questions, (error) => levels.set(address, otherLevelIn(error)));
     asked.set(address, known);
     return known;
   };
@@ -80,7 +82,7 @@ export async function examine(ports: ExaminePorts, filesMax: number, questions =
   );
   const server = async (name: string, address: string): Promise<ServerObservation> => {
     const told = await ask(address);
-    return { name, address, answer: typeof told === "string" ? told : told.answer };
+    return { name, address, answer: typeof told === "string" ? told : told.answer, otherLevel: levels.get(address) };
   };
   const nodes = await Promise.all(
     map.nodes.map(async ({ number, grpc }) => [number, await server(nodeName(number), grpc)] as const),
@@ -187,12 +189,13 @@ async function question(
   { holder, runtime }: ReadPorts,
   address: string,
   questions = DOCTOR_CLOCK_QUESTIONS,
+  onFailure?: (error: unknown) => void,
 ): Promise<Told | string> {
   let best: Told | undefined;
   for (let asked = 0; asked < questions; asked++) {
     const events = new EventQueue<MapReply | string>(runtime.timers);
     const [askedWallMs, askedMs] = [runtime.clock.wallMs(), runtime.clock.monotonicMs()];
-    getMap(holder.server(address), events);
+    getMap(holder.server(address), events, onFailure);
     const reply = await events.next(DOCTOR_ANSWER_MS);
     if (reply === undefined) return best ?? `no answer within ${DOCTOR_ANSWER_MS} ms`;
     if (typeof reply === "string") return best ?? reply;
@@ -205,11 +208,12 @@ async function question(
   return best ?? "it was not asked";
 }
 
-function getMap(server: SuperNodeApi, events: EventQueue<MapReply | string>): void {
+function getMap(server: SuperNodeApi, events: EventQueue<MapReply | string>, onFailure?: (error: unknown) => void): void {
   server.getMap().then(
     (reply) => events.push(reply),
     (error: unknown) => {
       if (!isOperatingFailure(error)) throw error;
+      onFailure?.(error);
       events.push(messageOf(error));
     },
   );

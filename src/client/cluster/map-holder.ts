@@ -10,6 +10,7 @@ import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { detailsOf, isUntrustedServer } from "../../core/base/error-details.ts";
 import { messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { ChunkId, NodeNumber, Path } from "../../core/base/ids.ts";
+import { otherLevelIn } from "../../core/cluster/levels/store-level.ts";
 import { chunkPartitionOf, configurationOf, isNewerMap, partitionOf } from "../../core/cluster/map/map.ts";
 import { hasVote } from "../../core/cluster/time/agreement.ts";
 import { ReportedTime } from "../../core/cluster/time/reported-time.ts";
@@ -61,13 +62,15 @@ export class MapHolder {
   #givenRefusal: QdfsError | undefined;
   /** The addresses at which another cluster has already been reported. */
   readonly #foreign = new Set<string>();
+  /** Why a server of another store level has refused to send the first map. */
+  #otherLevel: QdfsError | undefined;
   readonly #counter: LamportCounter;
   readonly #runtime: Runtime;
   /** Until this time, operations wait for a new cluster to have enough DataNodes. */
   readonly #firstNodesDeadlineMs: number;
   readonly #loads = new Map<NodeNumber, { readonly load: NodeLoad; readonly heardAtMs: number }>();
   #map: ClusterMap | undefined;
-  /** Set once the cluster uses formats that this program does not know. It could misread files from then on. */
+  /** Set once the cluster has a higher store level than this program (P45). */
   #tooOld: QdfsError | undefined;
   /** Set if a server has denied access, and no server has sent a map since. */
   #denied: QdfsError | undefined;
@@ -235,13 +238,16 @@ export class MapHolder {
   }
 
   #unreachable(causes: ReadonlyMap<string, string>, isKnown: boolean): QdfsError {
+    const details = { addresses: this.#addresses, causes: Object.fromEntries(causes), isKnown };
+    if (this.#otherLevel !== undefined)
+      return new QdfsError("CLUSTER_UNREACHABLE", this.#otherLevel.message, { ...this.#otherLevel.details, ...details });
     // The message of a transport repeats the address.
     const causeOf = (address: string) => causes.get(address)?.replace(`no server answers at ${address}: `, "") ?? "no answer";
     const shown = this.#addresses.map((address) => `${address}: ${causeOf(address)}`).join("; ");
     return new QdfsError(
       "CLUSTER_UNREACHABLE",
       `no server of the cluster answers (${shown}). Is it running? Give its address with --supernode HOST:PORT or QDFS_SUPERNODE`,
-      { addresses: this.#addresses, causes: Object.fromEntries(causes), isKnown },
+      details,
     );
   }
 
@@ -287,7 +293,7 @@ export class MapHolder {
     if (!this.time.isKnown) {
       const asking = this.#askDataNodesForTime();
       this.#firstTimeRequest ??= asking;
-      await this.#firstTimeRequest; // later requests run in the background, because older versions never send a time
+      await this.#firstTimeRequest; // later requests run in the background, because no DataNode may know the time
       return this.time.nowMs();
     }
     const ageMs = clock.monotonicMs() - this.#fetchedAtMs;
@@ -299,7 +305,7 @@ export class MapHolder {
     return this.time.nowMs();
   }
 
-  /** A SuperNode that has just started, or that runs an older version, sends its map without the cluster time. */
+  /** A SuperNode that has just started sends its map without the cluster time. */
   async #askDataNodesForTime(): Promise<void> {
     const { clock, timers } = this.#runtime;
     if (clock.monotonicMs() - this.#timeRequestedAtMs < MAP_MAX_AGE_MS) return;
@@ -477,6 +483,7 @@ export class MapHolder {
     if (isFirstGiven && ["WRONG_CLUSTER", "ACCESS_DENIED", "CLIENT_TOO_OLD"].includes(error.code)) this.#givenRefusal = error;
     const isOurs = isFirstGiven || (this.#map ?? this.#cached)?.clusterId === detailsOf(error, "CLIENT_TOO_OLD").clusterId;
     if (error.code === "CLIENT_TOO_OLD" && isOurs) this.#tooOld = error;
+    if (isFirstGiven && otherLevelIn(error) !== undefined) this.#otherLevel = error;
     if (error.code === "ACCESS_DENIED") this.#denied = error;
     if (isUntrustedServer(error)) this.#denied = otherCluster(address);
   }

@@ -50,7 +50,8 @@ const BY_CODE = {
   // `lease` is "blocked" or "full". `claimed`: another client is moving the file.
   CONFLICT: { lease: "string", claimed: "boolean" },
   // `isKnown`: this client has reached the cluster before. `isUntrusted`: the server's certificate was rejected.
-  CLUSTER_UNREACHABLE: { isKnown: "boolean", isUntrusted: "boolean" },
+  // `otherLevel`: the server runs, but has this store level, which is not the caller's (P45).
+  CLUSTER_UNREACHABLE: { isKnown: "boolean", isUntrusted: "boolean", otherLevel: "number" },
   // `need`: the number of DataNodes required. `moved`: the DataNode's disk has moved. `diskId`: of a SuperNode that is starting.
   CLUSTER_WAITING: { need: "number", moved: "boolean", diskId: "string" },
   // `behind`: the server that refuses has the older map.
@@ -68,7 +69,7 @@ const BY_CODE = {
   // `hasReserve`: the replica would take the refused accept if it came again with `useReserve` (P6).
   STORAGE_FULL: { expectsRoom: "boolean", comingSpace: "string", hasReserve: "boolean" },
   CLIENT_TOO_OLD: { clusterId: "string" },
-  NODE_UNREACHABLE: { retryAfterMs: "number", ...S3_REFUSAL },
+  NODE_UNREACHABLE: { retryAfterMs: "number", otherLevel: "number", ...S3_REFUSAL },
   // `sealed`: the file, or the object at the source, is encrypted with a client's key (SSE-C).
   NOT_ALLOWED: { sealed: "boolean", ...S3_REFUSAL },
 } as const satisfies Partial<Record<ErrorCode, Fields>>;

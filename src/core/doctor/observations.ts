@@ -39,6 +39,8 @@ export interface ServerObservation {
   readonly address: string;
   /** A string says why there is no answer. */
   readonly answer: ServerAnswer | string;
+  /** Set if the server runs, but has this store level, which is not that of this program (P45). */
+  readonly otherLevel?: number | undefined;
 }
 
 /** A file whose current version, or chunks of it, are missing on a replica that answers. */

@@ -103,6 +103,7 @@ const TOLD_ELSEWHERE = [
   "replacement-waits",
   "disk-full",
   "not-admitted",
+  "other-level",
   "refused",
   "elsewhere",
   "database-replaced",

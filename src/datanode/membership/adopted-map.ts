@@ -20,7 +20,7 @@
 import { QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { checkedMap } from "../../core/cluster/levels/check-map.ts";
-import { refuseOlderServer, STORE_LEVEL, storeLevelOf } from "../../core/cluster/levels/store-level.ts";
+import { storeLevelOf } from "../../core/cluster/levels/store-level.ts";
 import {
   formatDiskRefusal,
   heardOf,
@@ -119,9 +119,9 @@ export class AdoptedMap {
    * Follows a SuperNode that was rebuilt (P17) or started again (P36: `incarnations`). Resolves with the newest adopted map when
    * the promise is durable. The same incarnation may ask again.
    * @throws QdfsError SUPERSEDED if this replica follows another incarnation of this generation, or a newer generation. Details:
-   * `generation` and `flaw`. NOT_ALLOWED if the SuperNode knows levels up to `storeLevel` only, and a higher one is in force
+   * `generation` and `flaw`
    */
-  follow(claim: FollowedSuperNode, incarnations: readonly Run[] = [], dryRun = false, storeLevel = 0): Promise<ClusterMap> {
+  follow(claim: FollowedSuperNode, incarnations: readonly Run[] = [], dryRun = false): Promise<ClusterMap> {
     return this.#serialized(async () => {
       const again = claim.generation === this.#followed?.generation && claim.incarnation === this.#followed.incarnation;
       const problem = this.#validateLineage(claim.generation, incarnations);
@@ -134,7 +134,6 @@ export class AdoptedMap {
           ...this.#promiseWithoutMap(),
         });
       }
-      refuseOlderServer(this.#map, "this SuperNode", storeLevel);
       if (dryRun) return this.#map;
       if (again && claim.supernode === this.#followed?.supernode) return this.#map;
       const promise = incarnations.length === 0 ? { ...claim, isRecovery: true } : claim;
@@ -194,7 +193,6 @@ export class AdoptedMap {
       // Ignore the map if its SuperNode has been succeeded by another, or was restored to an older state (P36).
       if (this.#validateLineage(map.generation, map.lives ?? []) !== undefined) return;
       if (storeLevelOf(map) < storeLevelOf(this.#map)) return;
-      refuseOlderServer(map, nodeName(this.self), STORE_LEVEL);
       const [now, then] = [this.#map.partitions.length, map.partitions.length];
       if (now !== 0 && then !== now) throw new QdfsError("BAD_REQUEST", `the new map has ${then} partitions instead of ${now}`);
       this.#refuseOther(map);

@@ -7,7 +7,6 @@ import { deadline } from "../../core/base/concurrency/retry.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber } from "../../core/base/ids.ts";
-import { storeLevelOf } from "../../core/cluster/levels/store-level.ts";
 import { HEARTBEAT_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { SUPERNODE_HEDGE_MS } from "../../core/routing/hedged-request.ts";
@@ -18,7 +17,7 @@ import { withOperatorAdvice } from "./enrollment.ts";
 import { isForeignServer, type SuperNodes } from "./supernodes.ts";
 
 /** The report that a node sends with every heartbeat. */
-export type NodeReport = Omit<HeartbeatRequest, "clusterId" | "mapVersion" | "mapGeneration" | "life" | "format" | "leaving">;
+export type NodeReport = Omit<HeartbeatRequest, "clusterId" | "mapVersion" | "mapGeneration" | "life" | "leaving">;
 
 /** Who may have a newer map while no leader answers. A peer may know of a SuperNode that was rebuilt elsewhere. */
 const MAP_SOURCES = ["peer", "standby"] as const;
@@ -97,16 +96,13 @@ export class Heartbeats {
       mapVersion,
       mapGeneration: generation,
       life: incarnation,
-      mapStoreLevel: storeLevelOf(map),
     };
-    const { format, storeLevel, encrypted } = this.#joined;
+    const { encrypted } = this.#joined;
     const { rest } = this.#runtime;
     this.#serial += 1;
     const request = {
       ...this.#report(!this.#lost),
       ...held,
-      format,
-      storeLevel,
       encrypted,
       mapEncrypted: map.encrypted,
       leaving,

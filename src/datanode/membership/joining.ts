@@ -32,7 +32,6 @@ const NO_FIGURES = {
   badCopiesRepaired: 0,
   version: "",
   commits: 0,
-  format: 0,
 } as const;
 
 /**

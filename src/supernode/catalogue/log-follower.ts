@@ -8,6 +8,7 @@ import { exponentialMs } from "../../core/base/concurrency/backoff.ts";
 import { Pauses } from "../../core/base/concurrency/sleep.ts";
 import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { formatOtherLevel, otherLevelIn, ownLevelOf } from "../../core/cluster/levels/store-level.ts";
 import { isAnotherIncarnation } from "../../core/cluster/map/lineage.ts";
 import { CHANGES_MAX, CHANGES_WAIT_MS, QUORUM_TIMEOUT_MS, RECONNECT_BASE_MS, RECONNECT_MAX_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
@@ -28,6 +29,14 @@ const NOT_REACHED: ReadonlySet<string> = new Set(["NODE_UNREACHABLE", "NODE_SILE
 export interface UnreachedLog {
   readonly sinceMs: number;
   readonly why: string;
+}
+
+/** A DataNode has refused a request because it has another store level (P45). */
+export interface OtherLevel {
+  /** When it last did so, monotonic. */
+  readonly seenMs: number;
+  /** What to upgrade. Undefined if the latest request has ended in another way. */
+  readonly words: string | undefined;
 }
 
 /** A DataNode that is running answers at least this often, even if one request is lost. */
@@ -60,6 +69,7 @@ export class LogFollower {
   elsewhere = "";
   /** Since when requests fail although the node is up (monotonic), and why the last one did. */
   unreached: UnreachedLog | undefined;
+  otherLevel: OtherLevel | undefined;
   readonly #pauses: Pauses;
   /** When the node last answered, monotonic. Negative infinity if a later request did not reach it. */
   #answeredMs: number;
@@ -102,6 +112,7 @@ export class LogFollower {
         const next = await this.#poll();
         this.#failures = 0;
         this.unreached = undefined;
+        this.otherLevel = undefined;
         if (next === "later" || (next === "new" && !this.#hurried())) await this.#pause(FOLLOW_PAUSE_MS);
       } catch (error) {
         if (!isOperatingFailure(error)) throw error;
@@ -184,6 +195,7 @@ export class LogFollower {
   #failed(error: unknown): void {
     this.#runtime.rest?.use("a change log cannot be read");
     this.#failures += 1;
+    this.#noteLevel(otherLevelIn(error));
     const code = codeOf(error);
     if (code === "STORAGE_FULL" || code === "DATA_DIR_UNUSABLE")
       this.#untaken = `its changes could not be listed: ${messageOf(error)}`;
@@ -195,6 +207,14 @@ export class LogFollower {
       this.#runtime.log.info(`could not read the change log of ${nodeName(this.#number)}`, { error: messageOf(error) });
     }
     this.#inTouch = false;
+  }
+
+  #noteLevel(server: number | undefined): void {
+    if (server === undefined) this.otherLevel &&= { ...this.otherLevel, words: undefined };
+    else {
+      const words = formatOtherLevel({ server, caller: ownLevelOf(this.#runtime) });
+      this.otherLevel = { seenMs: this.#runtime.clock.monotonicMs(), words };
+    }
   }
 
   async #pause(ms: number): Promise<void> {

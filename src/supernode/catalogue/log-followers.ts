@@ -6,7 +6,7 @@ import type { Nodes } from "../membership/nodes.ts";
 import type { GenerationGuard } from "../recovery/generation-guard.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { ListingWait } from "./listing-wait.ts";
-import { LogFollower, type NodeReachability, type UnreachedLog } from "./log-follower.ts";
+import { LogFollower, type NodeReachability, type OtherLevel, type UnreachedLog } from "./log-follower.ts";
 
 export interface LogFollowersParts {
   readonly runtime: Runtime;
@@ -74,6 +74,10 @@ export class LogFollowers {
 
   unreached(number: NodeNumber): UnreachedLog | undefined {
     return this.#followers.get(number)?.unreached;
+  }
+
+  otherLevel(number: NodeNumber): OtherLevel | undefined {
+    return this.#followers.get(number)?.otherLevel;
   }
 
   reachability(number: NodeNumber): NodeReachability | undefined {

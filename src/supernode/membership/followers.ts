@@ -2,7 +2,6 @@
 
 import { QdfsError } from "../../core/base/errors.ts";
 import { nodeName } from "../../core/base/ids.ts";
-import { STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
 import type { ControlConnection } from "../../core/ports.ts";
 import type { FollowReply, FollowRequest, Node } from "../../core/wire/generated/messages.ts";
 
@@ -27,7 +26,7 @@ export class Followers {
  * @throws QdfsError like Member/Follow; ACCESS_DENIED: it answers for another DataNode
  */
 export async function askToFollow(dataNode: ControlConnection, request: FollowRequest): Promise<FollowReply> {
-  const reply = await dataNode.follow({ ...request, storeLevel: STORE_LEVEL });
+  const reply = await dataNode.follow(request);
   const { server } = dataNode;
   if (server === undefined || server === nodeName(reply.number)) return reply;
   throw new QdfsError("ACCESS_DENIED", `${server} answers for ${nodeName(reply.number)}`);

@@ -23,6 +23,7 @@ import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { codeOf, ignoreFailure, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
+import { otherLevelIn } from "../../core/cluster/levels/store-level.ts";
 import { followNeed, renumberedIncarnation } from "../../core/cluster/map/generation.ts";
 import { type LineageError, validateLineage, withIncarnation } from "../../core/cluster/map/lineage.ts";
 import { nodeOf } from "../../core/cluster/map/map.ts";
@@ -130,7 +131,7 @@ export async function takeOver(
 /**
  * Without this check, the DataNodes would follow a copy of the directory, or a recovered SuperNode, and the healthy SuperNode
  * would end. `address`: this SuperNode's address.
- * @throws QdfsError SUPERSEDED: a SuperNode that the map names still answers
+ * @throws QdfsError SUPERSEDED: a SuperNode that the map names still answers; CLUSTER_UNREACHABLE: it has another store level
  */
 export async function requireEnded(map: ClusterMap, address: string, runtime: Runtime, control: ControlDialer): Promise<void> {
   for (const at of map.supernodes) {
@@ -144,7 +145,7 @@ export async function requireEnded(map: ClusterMap, address: string, runtime: Ru
         status && (await withTimeout(runtime.timers, Math.max(0, endMs - runtime.clock.monotonicMs()), connection.getMap()));
       if (other?.map.clusterId === map.clusterId && other.map.generation >= map.generation) throw stillServed(map, at);
     } catch (error) {
-      if (!isOperatingFailure(error) || codeOf(error) === "SUPERSEDED") throw error;
+      if (!isOperatingFailure(error) || codeOf(error) === "SUPERSEDED" || otherLevelIn(error) !== undefined) throw error;
       runtime.log.debug(`no SuperNode serves at ${at} any more`, { error });
     } finally {
       connection.close();
@@ -169,8 +170,7 @@ function endingOthers(map: ClusterMap): ClusterMap {
 
 /**
  * Why this SuperNode must end after a DataNode's refusal; undefined: it need not end. A DataNode may follow a newer
- * generation that never issued a map, because its recovery was interrupted. A DataNode with an older program version
- * does not report incarnations.
+ * generation that never issued a map, because its recovery was interrupted.
  */
 function refusal(map: ClusterMap, { code, details: { generation, issued, flaw } }: QdfsError): QdfsError | undefined {
   if (code !== "SUPERSEDED") return undefined;

@@ -20,7 +20,7 @@ export interface NodeLiveness {
   readonly isFull: boolean;
 }
 
-/** Whether `newest` is the same heartbeat, or a later one of the same process. Older releases do not number their heartbeats. */
+/** Whether `newest` is the same heartbeat, or a later one of the same process. */
 export function isOutdatedBy({ run, serial = 0 }: HeartbeatRequest, newest: HeartbeatRequest): boolean {
   return serial > 0 && run === newest.run && serial <= (newest.serial ?? 0);
 }
@@ -37,11 +37,9 @@ export class LivenessWatch {
   #state: NodeState;
   #isHeld: boolean;
   #isFull: boolean;
-  #format: number | undefined;
-  #storeLevel: number | undefined;
 
   /** Starts with what the map says, and as if the node had been heard now. All times here are monotonic. */
-  constructor(nowMs: number, { state, held = false, full = false, format, storeLevel }: Node, rest?: Rest) {
+  constructor(nowMs: number, { state, held = false, full = false }: Node, rest?: Rest) {
     this.#rest = rest;
     this.#detector = new PhiDetector(nowMs);
     this.#damping = new FlapDamping(nowMs, state !== NodeState.UP);
@@ -50,8 +48,6 @@ export class LivenessWatch {
     this.#state = state;
     this.#isHeld = held;
     this.#isFull = full;
-    this.#format = format;
-    this.#storeLevel = storeLevel;
   }
 
   /** The state at the last call of `look`. */
@@ -69,16 +65,6 @@ export class LivenessWatch {
     return this.#isFull;
   }
 
-  /** The highest format level that the DataNode can write, as last reported. */
-  get format(): number | undefined {
-    return this.#format;
-  }
-
-  /** The highest store level that the DataNode supports, as last reported. */
-  get storeLevel(): number | undefined {
-    return this.#storeLevel;
-  }
-
   get heartbeat(): HeartbeatRequest | undefined {
     return this.#heartbeat;
   }
@@ -86,9 +72,7 @@ export class LivenessWatch {
   /**
    * The node joins. `again`: the same process joins once more. Otherwise its previous process vanished, which counts as a flap.
    */
-  joined(nowMs: number, again: boolean, { format, storeLevel }: Node): void {
-    this.#format = format;
-    this.#storeLevel = storeLevel;
+  joined(nowMs: number, again: boolean): void {
     if (!again && this.#heardSinceJoin && !this.#gone) this.#damping.vanished(nowMs);
     if (!again) this.#heardSinceJoin = false;
     this.#present(nowMs);
@@ -98,8 +82,6 @@ export class LivenessWatch {
 
   heard(nowMs: number, heartbeat: HeartbeatRequest): void {
     this.#heartbeat = heartbeat;
-    this.#format = heartbeat.format;
-    this.#storeLevel = heartbeat.storeLevel;
     this.#isFull =
       heartbeat.freeBytes < FREE_BYTES_MIN || heartbeat.lacksInodes === true || heartbeat.alarms.some(reportsRefusedFiles);
     this.#heardSinceJoin = true;

@@ -36,6 +36,7 @@ import {
 } from "../../core/wire/generated/messages.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import type { Workers } from "../../core/workers/workers.ts";
+import type { OtherLevel } from "../catalogue/log-follower.ts";
 import { type MapInForce, storedOrLogged } from "../membership/map-in-force.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { LiveStorage } from "./live-storage.ts";
@@ -58,6 +59,7 @@ export interface LeavingNodesParts {
   readonly noteRequest: () => void;
   /** A DataNode that is silent for this long is replaced; null: never. */
   readonly replaceAfterMs?: number | null | undefined;
+  readonly otherLevel: (node: NodeNumber) => OtherLevel | undefined;
 }
 
 export class LeavingNodes {
@@ -100,6 +102,7 @@ export class LeavingNodes {
       if (!dryRun) await members.vouch(number);
       return this.#reply([], [], []);
     }
+    if (step === LeaveStep.REMOVE_DEAD) this.#refuseRunning([number]);
     if (step === LeaveStep.REMOVE) await storage.untilReported(number);
     const before = maps.map.nodes.find((node) => node.number === number);
     const { plan, shardLoss } = await maps.change((map) => {
@@ -130,6 +133,7 @@ export class LeavingNodes {
   async vacate({ nodes, dryRun, acceptLoss, cancel }: VacateRequest): Promise<VacateReply> {
     const { maps } = this.#parts;
     const numbers = [...new Set(nodes)];
+    if (!cancel) this.#refuseRunning(numbers);
     const { loss } = await maps.change((map) => {
       if (cancel) return { map: dryRun ? map : withoutVacated(map, numbers), loss: { losing: 0, shardLoss: "" } };
       const next = withVacated(map, numbers);
@@ -188,13 +192,24 @@ export class LeavingNodes {
     });
   }
 
+  /** A DataNode of another store level is not away (P45). Its time counts from when it stops, so that it can be upgraded. */
   #overdue(map: ClusterMap): readonly Node[] {
-    const { members, runtime, replaceAfterMs = REPLACE_AFTER_MS } = this.#parts;
+    const { members, runtime, otherLevel, replaceAfterMs = REPLACE_AFTER_MS } = this.#parts;
     if (replaceAfterMs === null || map.partitions.length === 0) return [];
     const nowMs = runtime.clock.monotonicMs();
-    return placeable(map).filter(
-      ({ number, state }) => state === NodeState.DOWN && nowMs - (members.liveness(number)?.heardMs ?? nowMs) >= replaceAfterMs,
-    );
+    const isOverdue = (number: NodeNumber): boolean => {
+      const { seenMs = Number.NEGATIVE_INFINITY, words } = otherLevel(number) ?? {};
+      return words === undefined && nowMs - Math.max(members.liveness(number)?.heardMs ?? nowMs, seenMs) >= replaceAfterMs;
+    };
+    return placeable(map).filter(({ number, state }) => state === NodeState.DOWN && isOverdue(number));
+  }
+
+  /** A DataNode of another store level counts as down, but may still take writes. @throws QdfsError WRONG_STATE */
+  #refuseRunning(numbers: readonly NodeNumber[]): void {
+    for (const number of numbers) {
+      const words = this.#parts.otherLevel(number)?.words;
+      if (words !== undefined) throw new QdfsError("WRONG_STATE", `${nodeName(number)} has not failed: it ${words}`);
+    }
   }
 
   /** Replaces the DataNodes that have been down for too long, if others may take their place. */

@@ -5,7 +5,6 @@
 
 import { QdfsError } from "../../core/base/errors.ts";
 import { andList } from "../../core/base/text.ts";
-import { refuseOlderServer, STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
 import { isNewerMap } from "../../core/cluster/map/map.ts";
 import { openSnapshot } from "../../core/cluster/map/snapshot.ts";
 import {
@@ -110,7 +109,6 @@ export async function beginMap(parts: BeginParts): Promise<ClusterMap> {
 /** Stores the first map of this incarnation, if this SuperNode is the only voter. Otherwise it starts as a standby. */
 async function resume(parts: BeginParts, stored: ClusterMap): Promise<void> {
   const { runtime, control, maps, diskId, incarnation, early, address } = parts;
-  refuseOlderServer(stored, "this SuperNode", STORE_LEVEL);
   const vote = maps.loadVote();
   const self = memberWith(stored, diskId);
   if (self === undefined && stored.members?.length) throw removed(stored, leaderOf(stored)); // it has issued that map itself
@@ -173,7 +171,6 @@ async function newestInForce(parts: BeginParts, stored: ClusterMap, number: numb
   } while (newest !== before);
   if (newest.generation > stored.generation) throw superseded(stored, newest.generation);
   if (memberWith(newest, diskId) === undefined) throw removed(stored, number);
-  refuseOlderServer(newest, "this SuperNode", STORE_LEVEL);
   await requireEnded(newest, address, runtime, control);
   return newest;
 }

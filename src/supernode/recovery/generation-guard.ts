@@ -21,7 +21,6 @@ import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import { nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
-import { olderServerError, STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
 import { isAnotherIncarnation } from "../../core/cluster/map/lineage.ts";
 import { isNewerMap } from "../../core/cluster/map/map.ts";
 import { hasSeveral, isRemovedMember, memberWith } from "../../core/cluster/map/supernodes.ts";
@@ -138,7 +137,7 @@ export class GenerationGuard {
       return;
     }
     const isTaken = self !== undefined && hasSeveral(own) && continues(other, own);
-    const error = isTaken ? olderServerError(other, "this SuperNode", STORE_LEVEL) : replacedBy(own, other);
+    const error = isTaken ? undefined : replacedBy(own, other);
     if (error !== undefined) this.end(error);
     else if (isTaken) member?.take(other);
   }

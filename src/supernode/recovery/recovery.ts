@@ -18,7 +18,6 @@ import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
-import { refuseOlderServer, STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
 import { followNeed, GENERATION_MAX, openGeneration } from "../../core/cluster/map/generation.ts";
 import { isNewerMap } from "../../core/cluster/map/map.ts";
 import { distinctSets } from "../../core/cluster/map/replica-sets.ts";
@@ -117,7 +116,6 @@ class Recovery {
     return await retry({ limit: deadline(runtime.clock, timeoutMs - RECOVERY_RETRY_MS), between }, async () => {
       await this.#findMaps();
       const newest = this.#newest;
-      if (newest !== undefined) refuseOlderServer(newest, "this SuperNode", STORE_LEVEL);
       // A DataNode that follows us takes no more maps from the previous SuperNode. So ask only if this can lead to a new map.
       if (newest !== undefined && newest.partitions.length > 0) {
         await requireEnded(newest, address, runtime, control); // somebody may only want to try a backup

@@ -3,7 +3,6 @@
 import { andList } from "../../core/base/text.ts";
 import { formatDuration } from "../../core/base/units.ts";
 import { VERSION } from "../../core/base/version.ts";
-import { STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
 import { isMajority, isVoter, leaderOf, mayFail, superNodeName, superNodesOf } from "../../core/cluster/map/supernodes.ts";
 import type { ClusterMap, StatusReply, SuperNodeStatus, WorkerReport } from "../../core/wire/generated/messages.ts";
 import type { Peers } from "./peers.ts";
@@ -39,12 +38,13 @@ export function withSuperNodes(
       version,
       mapVersion,
       leaving,
-      ...(isSelf && { storeLevel: STORE_LEVEL }),
       ...(isSelf && workers.length > 0 && { workers }),
     };
   });
   const ofMembers = supernodes.flatMap(({ number, up, silentMs }) => {
-    const alarms = up ? (peers.lastReply(number)?.alarms ?? []) : [`down, no answer for ${formatDuration(silentMs)}`];
+    const alarms = up
+      ? (peers.lastReply(number)?.alarms ?? [])
+      : [peers.otherLevel(number) ?? `down, no answer for ${formatDuration(silentMs)}`];
     return alarms.map((alarm) => `${superNodeName(number)}: ${alarm}`);
   });
   const ofLeader = isLeader && hasMajority ? [] : [formatLeaderless(supernodes, hasMajority)];

@@ -4,7 +4,6 @@ import { MemoryBulkClient } from "../../adapters/transport/memory/bulk.ts";
 import { MemoryControlDialer } from "../../adapters/transport/memory/control.ts";
 import type { MemoryNetwork } from "../../adapters/transport/memory/network.ts";
 import { MemorySessionDialer } from "../../adapters/transport/memory/session.ts";
-import { STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
 import { DataNode } from "../../datanode/datanode.ts";
 import { followedIncarnation, generationOf } from "../../datanode/membership/adopted-map.ts";
 import { admit } from "../../datanode/membership/joining.ts";
@@ -38,8 +37,6 @@ export interface DataNodeBoot {
   readonly rebalanceBytesPerSec?: number | undefined;
   readonly coding?: ClusterShape["coding"];
   readonly version: string;
-  /** The highest format level that it says it can write. */
-  readonly format: number;
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -62,11 +59,8 @@ export async function dataNodeOn(boot: DataNodeBoot): Promise<DataNode> {
     weight: 1,
     capacityBytes: CAPACITY_BYTES,
     version,
-    format: boot.format,
-    storeLevel: STORE_LEVEL,
     mapGeneration: generationOf(store.diskState.map, store.diskState.followed),
     mapVersion: store.diskState.map?.version ?? 0,
-    mapStoreLevel: store.diskState.map?.storeLevel ?? 0,
     life: followedIncarnation(store.diskState.map, store.diskState.followed),
     runs: incarnations,
     alone: false,

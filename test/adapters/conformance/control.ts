@@ -47,9 +47,7 @@ const NODE = {
   held: true,
   full: true,
   hostId: "i",
-  format: 1,
   refused: false,
-  storeLevel: 1,
   vacated: "",
   encrypted: true,
 };
@@ -78,8 +76,6 @@ export const MAP: ClusterMap = {
   security: null,
   signature: null,
   accounts: [],
-  format: 2,
-  storeLevel: 1,
   encrypted: true,
   lives: [{ id: "l", from: 2, moved: false }],
   weightsBySize: true,
@@ -123,8 +119,6 @@ const JOIN = {
   runs: [{ id: "a", from: 7, moved: false }],
   alone: true,
   hostId: "i",
-  format: 2,
-  storeLevel: 1,
   encrypted: true,
 };
 const BEAT = {
@@ -146,8 +140,6 @@ const BEAT = {
   peers: [],
   run: "a",
   commits: 9,
-  format: 2,
-  storeLevel: 1,
   encrypted: true,
   mapEncrypted: true,
 };
@@ -261,7 +253,6 @@ export function controlConformance(name: string, makeWorld: () => ControlWorld):
         supernode: "h:9",
         lives: [{ id: "l", from: 4, moved: false }],
         dryRun: true,
-        storeLevel: 1,
       };
       const refusal = await outcome(world, api.follow(request));
       expect([refusal.code, refusal.details]).toEqual(["SUPERSEDED", { generation: 2 }]);

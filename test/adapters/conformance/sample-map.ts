@@ -1,4 +1,5 @@
 /** A map for tests of what stores keep. Every field has a value, so that none can be lost unnoticed. */
+import { STORE_LEVEL } from "../../../src/core/cluster/levels/store-level.ts";
 import type { ClusterMap } from "../../../src/core/wire/generated/messages.ts";
 
 export const MAP: ClusterMap = {
@@ -36,8 +37,6 @@ export const MAP: ClusterMap = {
       run: { id: "r", from: 3, moved: false },
       hostId: "i",
       entering: 0,
-      format: 2,
-      storeLevel: 1,
       encrypted: true,
       vacated: "a:3",
     },
@@ -57,8 +56,7 @@ export const MAP: ClusterMap = {
   security: null,
   signature: null,
   accounts: [],
-  format: 2,
-  storeLevel: 1,
+  storeLevel: STORE_LEVEL,
   encrypted: true,
   lives: [],
   weightsBySize: true,

@@ -113,7 +113,7 @@ export function sessionConformance(name: string, makeWorld: () => Promise<Sessio
       };
       await scene({ request }, async ({ world, dialer, address }) => {
         await world.until(dialer.session(address).call(1, readOf("/a"), HANG_MS));
-        expect(callers).toEqual([{ address: expect.stringMatching(/./), node: 4, storeLevel: 0 }]);
+        expect(callers).toEqual([{ address: expect.stringMatching(/./), node: 4 }]);
       });
     });
 

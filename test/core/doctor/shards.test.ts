@@ -94,19 +94,6 @@ test("a code is suggested if it fits, and there is much to save", () => {
   expect(found(observationsOf({ nodes: 6 }), "code-fits")).toBeUndefined();
 });
 
-test("a note names the upgrade of the store if direct shards would gain from it, and all servers support it", () => {
-  const note = ({ directShards = true, storeLevel = 5, ofNodes = 6, ofSuperNode = 6 }) => {
-    const { map, status, ...rest } = coded({});
-    const nodes = map.nodes.map((node) => ({ ...node, storeLevel: ofNodes }));
-    const supernodes = [{ number: 1, address: "s:1", leads: true, votes: true, up: true, storeLevel: ofSuperNode }];
-    const changed = { ...map, nodes, storeLevel, storage: { ...map.storage, directShards } };
-    return found({ ...rest, map: changed, status: { ...status, supernodes } }, "store-upgrade");
-  };
-  expect(note({})).toMatchObject({ severity: "note", fix: [expect.stringMatching(/^qdfs upgrade-store .*0\.9\.0/)] });
-  for (const other of [{ directShards: false }, { storeLevel: 6 }, { ofNodes: 5 }, { ofSuperNode: 0 }])
-    expect(note(other), JSON.stringify(other)).toBeUndefined();
-});
-
 test("the console suggests a code with direct shards before anything is stored", () => {
   const advice = (world: World) =>
     statusOf(observationsOf(world)).findings.filter(({ what }) => what.startsWith("The erasure code"));

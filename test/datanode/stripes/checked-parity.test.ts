@@ -19,11 +19,9 @@ beforeAll(() => warmUpChecksums(8));
 afterEach(() => expect(cluster.fatal).toEqual([]));
 
 /** Only the test begins a scrub. */
-async function start({ isUpgraded = true } = {}) {
+async function start() {
   cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes: 4 }, 1, "comparing");
   await cluster.until(cluster.superNode.setStorage({ k: 2, m: 2, dropCopiesAfterMs: 0, directShards: true }));
-  client = await cluster.client();
-  if (isUpgraded) await cluster.until(client.upgradeStore());
   cluster.runtime.advance(2_000);
   client = await cluster.client("writer");
 }
@@ -136,15 +134,6 @@ test.each(["wrong-parity", "claims-checked", "short-shard", "withheld-shard"])(
     expect(stripes()).toEqual([]);
   },
 );
-
-test("below store level 6, a direct put is checked afterwards, and leaves nothing that release 0.9.0 would misread", async () => {
-  await start({ isUpgraded: false });
-  await put();
-  expect(states()).toEqual(thrice("unchecked"));
-  cluster.runtime.advance(15_000);
-  expect([states(), cluster.map.storeLevel]).toEqual([thrice("checked"), 2]);
-  expect(stripes().filter(({ stripe }) => stripe.parityChecked)).toEqual([]);
-});
 
 test("the stripe of a released client is checked afterwards, whatever marks it has", async () => {
   await start();

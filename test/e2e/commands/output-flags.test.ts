@@ -64,7 +64,6 @@ const LINES = [
   "scrub",
   "confirm-clock 2027-06-30",
   "confirm-restore",
-  "upgrade-store",
   "repair",
   "quorum",
   "storage",

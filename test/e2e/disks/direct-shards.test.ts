@@ -18,7 +18,6 @@ let client: Client;
 
 beforeAll(async () => {
   cluster = await startCluster({ nodes: 4, superFlags: ["--expect", "4"] });
-  await cluster.ok(["upgrade-store"]);
   await cluster.ok(["storage", "set", "2+2", "--direct-shards", "--accept-risk", "--drop-copies-after", "0", "--until-done"]);
   // As in a gateway on the DataNodes' machine, the shards travel through shared memory.
   client = await connect({ addresses: [cluster.address], cacheDir: null, isLocal: () => true });

@@ -40,7 +40,6 @@ describe.if(LONG)("objects with a client's key", () => {
 
   beforeAll(async () => {
     cluster = await startCluster();
-    await cluster.ok(["upgrade-store"]);
     gateway = await gatewayOf(cluster);
     await ask(gateway, "PUT", "/data");
     await ask(gateway, "PUT", "/data/small", A, SMALL);
@@ -225,7 +224,6 @@ test.if(LONG)(
     await roundTrip(new S3Caller(server), root);
 
     await using cluster = await startCluster();
-    await cluster.ok(["upgrade-store"]);
     await cluster.ok(["storage", "set", "2+1", "--direct-shards", "--accept-risk"]);
     await using gateway = await gatewayOf(cluster);
     await roundTrip(gateway, cluster.dir);

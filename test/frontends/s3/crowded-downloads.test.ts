@@ -9,7 +9,6 @@ import { ServedS3 } from "./served.ts";
 
 test("80 KiB of memory are enough to download or copy a tiny object, or a large inline one", async () => {
   await using s3 = await ServedS3.start();
-  await s3.client.upgradeStore();
   const photo = randomBytes(125 * KIB).toString("hex");
   await s3.send("PUT", "/photos");
   await s3.send("PUT", "/photos/tiny", "tiny");

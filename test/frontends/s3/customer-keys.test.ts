@@ -41,7 +41,6 @@ beforeAll(async () => {
   served = await SharedConsole.start("open");
   s3 = served.s3;
   caller = s3.as(s3.gateway);
-  await s3.client.upgradeStore();
   await send("PUT", "/data");
   await send("PUT", "/data/secret", A, SECRET);
   await send("PUT", "/data/plain", {}, "plain");

@@ -16,7 +16,6 @@ import { noMapCache } from "../../../src/client/cluster/map-cache.ts";
 import { nodeName } from "../../../src/core/base/ids.ts";
 import { DAY_MS } from "../../../src/core/base/units.ts";
 import { VERSION } from "../../../src/core/base/version.ts";
-import { FORMAT_LEVEL, STORE_LEVEL } from "../../../src/core/cluster/levels/store-level.ts";
 import type { ChunkFiles, NodeStore } from "../../../src/core/datanode-ports.ts";
 import { CHUNK_BYTES_DEFAULT, INLINE_BYTES_MAX, KEEP_VERSIONS_DEFAULT, PARTITIONS } from "../../../src/core/limits.ts";
 import { HeardCounter } from "../../../src/core/register/heard-counter.ts";
@@ -141,7 +140,7 @@ export class AgedCluster {
     const joined: JoinRequest = {
       ...identity,
       ...{ clusterId: "", number: 0, mapGeneration: 0, mapVersion: 0, life: "", alone: true },
-      ...{ grpc: `${name}:1`, http: `${name}:2`, zone: "", weight: 1, format: FORMAT_LEVEL, storeLevel: STORE_LEVEL },
+      ...{ grpc: `${name}:1`, http: `${name}:2`, zone: "", weight: 1 },
       runs: beginIncarnation(store, runtime.random.hex(16)),
     };
     const supernodes = new SuperNodes(runtime, new MemoryControlDialer(network, name, runtime), [SUPERNODE], []);

@@ -1,8 +1,10 @@
 /** The client side of chunk transfers over HTTP. Connections are kept and shared: see connections.ts. */
+
 import { unlessAborted } from "../../../core/base/concurrency/abort.ts";
 import { isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
 import type { ChunkId, Path } from "../../../core/base/ids.ts";
 import { formatDuration } from "../../../core/base/units.ts";
+import { otherLevelError, STORE_LEVEL } from "../../../core/cluster/levels/store-level.ts";
 import {
   CHUNK_BYTES_DEFAULT,
   CHUNK_BYTES_MAX,
@@ -15,6 +17,7 @@ import type { BulkClient, ChunkRequest, Credentials, Receipt, Runtime } from "..
 import { CLUSTER_HEADER } from "../cluster-header.ts";
 import type { FetchRequest } from "../fetch-options.ts";
 import { HttpRequests, HttpTimeout, httpFailure } from "../http-requests.ts";
+import { refusingLevelIn } from "../level-path.ts";
 import { ask, findLink, type Link, openLink } from "../links.ts";
 import {
   ACCEPT_STRIPE_HEADER,
@@ -65,6 +68,8 @@ function checkSize(sizeBytes: number, sizeBytesMax: number, http: string, chunk:
 /** The error in a response. If another cluster answers, our DataNode is unreachable, and a newer map may say where it is. */
 function failureAt(http: string, status: number, text: string): QdfsError {
   const error = errorIn(status, text);
+  const server = refusingLevelIn(error);
+  if (server !== undefined) return otherLevelError("NODE_UNREACHABLE", { server, caller: STORE_LEVEL }, `the server at ${http}`);
   return error.code === "WRONG_CLUSTER" ? new QdfsError("NODE_UNREACHABLE", error.message, { http }) : error;
 }
 
@@ -144,13 +149,13 @@ export class HttpBulkClient implements BulkClient {
   }
 
   async chunkDigest(http: string, chunk: ChunkId, signal?: AbortSignal): Promise<string> {
-    const target = `${chunkTarget(chunk)}/sha256`;
+    const target = chunkTarget(chunk, "/sha256");
     return await this.#exchange(http, target, { method: "GET" }, { sentBytes: 0, signal }, (response) => response.text());
   }
 
   async reportChunk(http: string, chunk: ChunkId): Promise<void> {
     try {
-      await this.#exchange(http, `${chunkTarget(chunk)}/report`, { method: "POST" }, { sentBytes: 0 }, async () => {});
+      await this.#exchange(http, chunkTarget(chunk, "/report"), { method: "POST" }, { sentBytes: 0 }, async () => {});
     } catch (error) {
       if (!isOperatingFailure(error)) throw error;
       this.#runtime.log.debug("a bad copy could not be reported", { http, chunk, error });

@@ -8,6 +8,7 @@ import { Semaphore } from "../../../core/base/concurrency/semaphore.ts";
 import { codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import type { ChunkId, Path } from "../../../core/base/ids.ts";
 import { checkedName } from "../../../core/base/register-name.ts";
+import { requireSameLevel, STORE_LEVEL } from "../../../core/cluster/levels/store-level.ts";
 import type { BulkHandler, Caller, ChunkBody, OpenedChunk, SealedBlob } from "../../../core/ports.ts";
 import { isShardName } from "../../../core/wire/stripe.ts";
 import { traffic } from "../../telemetry/traffic.ts";
@@ -43,13 +44,14 @@ export async function answerBulk(
 ): Promise<Response | undefined> {
   const named = parseChunkPath(pathname);
   if (named === undefined) return undefined;
-  const { chunk, about } = named;
+  const { chunk, about, level } = named;
+  requireSameLevel("NODE_UNREACHABLE", { server: STORE_LEVEL, caller: level });
   const reading = request.method === "GET" || request.method === "HEAD";
   if (about === "" && reading) return await get(chunk, request, handler, caller, unsent);
   if (about === "" && request.method === "PUT") return await unsent.during(() => put(chunk, request, handler, caller));
   if (about === "/report" && request.method === "POST") return await unsent.during(() => report(chunk, handler, caller));
   if (about === "/sha256" && reading) return await unsent.during(() => digest(chunk, handler, caller));
-  throw new QdfsError("BAD_REQUEST", `${request.method} is not supported for ${pathname}`);
+  throw new QdfsError("BAD_REQUEST", `${request.method} is not supported for /chunks/${chunk}${about}`);
 }
 
 /** Digest and report requests let any caller make the server read a whole chunk into memory, so they run one at a time. */

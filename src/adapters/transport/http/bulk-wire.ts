@@ -1,10 +1,12 @@
 /** What client and server of the bulk plane share: paths, headers, ranges and receipts. */
+
 import { QdfsError } from "../../../core/base/errors.ts";
 import type { ChunkId } from "../../../core/base/ids.ts";
 import { KIB } from "../../../core/limits.ts";
 import type { Receipt, StagedChunk } from "../../../core/ports.ts";
 import { type Codec, codecOf } from "../../../core/wire/codec.ts";
 import type { Stripe } from "../../../core/wire/generated/messages.ts";
+import { splitLevel, withLevel } from "../level-path.ts";
 
 /** The path of the file that owns the chunk, percent-encoded. */
 export const OWNER_HEADER = "x-qdfs-owner";
@@ -38,14 +40,17 @@ export function parseStaged(header: string): StagedChunk {
 
 const CHUNK_PATH = /^\/chunks\/([0-9a-f]{16}-(?:0|[1-9]\d{0,8})(?:-[0-9a-f]{32}-[0-9a-f]{16})?)(\/report|\/sha256)?$/;
 
+type ChunkAspect = "" | "/report" | "/sha256";
+
 /** Parses /chunks/<id>, and what may follow it. The id may be a shard's name. Undefined for any other path. */
-export function parseChunkPath(pathname: string): { chunk: ChunkId; about: "" | "/report" | "/sha256" } | undefined {
-  const [, chunk, about = ""] = CHUNK_PATH.exec(pathname) ?? [];
-  return chunk === undefined ? undefined : { chunk, about: about === "/report" || about === "/sha256" ? about : "" };
+export function parseChunkPath(pathname: string): { chunk: ChunkId; about: ChunkAspect; level: number } | undefined {
+  const { path, level } = splitLevel(pathname);
+  const [, chunk, about = ""] = CHUNK_PATH.exec(path) ?? [];
+  return chunk === undefined ? undefined : { chunk, about: about === "/report" || about === "/sha256" ? about : "", level };
 }
 
-export function chunkTarget(chunk: ChunkId): string {
-  return `/chunks/${chunk}`;
+export function chunkTarget(chunk: ChunkId, about: ChunkAspect = ""): string {
+  return withLevel(`/chunks/${chunk}${about}`);
 }
 
 export interface ByteRange {

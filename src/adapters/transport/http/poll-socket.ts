@@ -6,6 +6,7 @@
  * Like an HTTP connection, it carries one call at a time. A request is a byte that selects the call, and a delta. The answer is a
  * delta, or an error as text. Whenever the socket is busy, closed or refused, the call goes over HTTP.
  */
+
 import { unlessAborted } from "../../../core/base/concurrency/abort.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { CONNECT_MS } from "../../../core/limits.ts";
@@ -13,12 +14,13 @@ import type { Cancel, Runtime } from "../../../core/ports.ts";
 import { DELTA_BASE_BYTES_MAX, Deltas } from "../../../core/wire/delta.ts";
 import { pathOf } from "../control-methods.ts";
 import type { HttpRequests } from "../http-requests.ts";
+import { withLevel } from "../level-path.ts";
 import type { Link } from "../links.ts";
 import { resolveUrl } from "../peer-addresses.ts";
 import { parseError } from "./errors.ts";
 
-export const POLL_TARGET = "/poll";
-/** These calls must be safe to repeat. Their positions are sent, so only append to this list. */
+export const POLL_TARGET: string = withLevel("/poll");
+/** These calls must be safe to repeat. Their positions are sent. */
 export const POLLED_PATHS: readonly string[] = (["heartbeat", "lead", "vote", "watch", "getMap", "signingKeys"] as const).map(
   pathOf,
 );
@@ -26,7 +28,7 @@ export const POLLED_PATHS: readonly string[] = (["heartbeat", "lead", "vote", "w
 export const POLL_REQUEST_BYTES_MAX = DELTA_BASE_BYTES_MAX;
 /** A socket is opened after this many answers over HTTP, so that short commands need none. */
 export const CALLS_BEFORE_OPENING = 3;
-/** The same after a refusal, as from a server before version 0.5. */
+/** The same after a refusal, as from a server that has too many of these sockets. */
 const CALLS_AFTER_REFUSAL = 200;
 /** An unused socket is closed, because it takes a slot at the server, and keeps this process alive. */
 export const POLL_IDLE_MS = 40_000;

@@ -5,6 +5,7 @@ import { once } from "../../../core/base/bytes.ts";
 import { sha256 } from "../../../core/base/checksum.ts";
 import { isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
 import type { ChunkId } from "../../../core/base/ids.ts";
+import { otherLevelError } from "../../../core/cluster/levels/store-level.ts";
 import { CHUNK_STALL_MS } from "../../../core/limits.ts";
 import type { BulkClient, BulkHandler, ChunkRequest, Receipt, Runtime } from "../../../core/ports.ts";
 import { isShardName } from "../../../core/wire/stripe.ts";
@@ -79,7 +80,8 @@ export class MemoryBulkClient implements BulkClient {
       to: http,
       limitMs: CHUNK_STALL_MS,
       service: (services) => services.bulk,
-      run,
+      run: (handler, levels) =>
+        levels.server === levels.caller ? run(handler) : Promise.reject(otherLevelError("NODE_UNREACHABLE", levels)),
       failure: (why, sent) => new QdfsError(sent ? "NODE_SILENT" : "NODE_UNREACHABLE", why, { http }),
     });
   }

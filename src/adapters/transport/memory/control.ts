@@ -9,8 +9,8 @@ import type { MemoryNetwork } from "./network.ts";
 /** Caches the method table of each simulated server, which a real server also builds only once. */
 const served = new WeakMap<ControlApi, ReadonlyMap<string, ServedMethod>>();
 
-function methodsOf(api: ControlApi): ReadonlyMap<string, ServedMethod> {
-  const methods = served.get(api) ?? new Map(servedMethods(api).map((method) => [method.path, method]));
+function methodsOf(api: ControlApi, level: number): ReadonlyMap<string, ServedMethod> {
+  const methods = served.get(api) ?? new Map(servedMethods(api, level).map((method) => [method.path, method]));
   served.set(api, methods);
   return methods;
 }
@@ -42,13 +42,13 @@ export class MemoryControlDialer implements ControlDialer {
       to: address,
       limitMs: CONTROL_CALL_MS,
       service: (services) => services.control,
-      run: async (api) => {
-        const method = methodsOf(api).get(path);
+      run: async (api, { server, caller }) => {
+        const method = methodsOf(api, server).get(path);
         if (method === undefined)
           throw new QdfsError("NOT_ALLOWED", `${address} does not support this request: it is another kind of server`, {
             address,
           });
-        return await method.run(request, this.#network.callerAt(this.#from));
+        return await method.run(request, this.#network.callerAt(this.#from), caller);
       },
       failure: (why) => new QdfsError("CLUSTER_UNREACHABLE", `no server answers at ${address}: ${why}`, { address }),
     });

@@ -1,5 +1,7 @@
 /** One request and its answer over a MemoryNetwork, for control calls and chunks. */
+
 import { QdfsError } from "../../../core/base/errors.ts";
+import { type Levels, ownLevelOf } from "../../../core/cluster/levels/store-level.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { codecOf } from "../../../core/wire/codec.ts";
 import { errorOf, failureOf } from "../../../core/wire/failure.ts";
@@ -13,7 +15,7 @@ export interface Exchange<S, T> {
   readonly limitMs: number;
   /** The service to call. Undefined if no server listens there. */
   readonly service: (services: MemoryServices) => S | undefined;
-  readonly run: (service: S) => Promise<T>;
+  readonly run: (service: S, levels: Levels) => Promise<T>;
   /** The caller's error if there is no answer. `sent` means that the server may have carried out the request. */
   readonly failure: (why: string, sent: boolean) => QdfsError;
 }
@@ -40,7 +42,7 @@ export function exchange<S, T>(network: MemoryNetwork, runtime: Runtime, options
         forget();
         if (listener.open) back(settle);
       };
-      run(asked).then(
+      run(asked, { server: ownLevelOf(listener.services), caller: ownLevelOf(runtime) }).then(
         (answer) => answered(() => resolve(answer)),
         (error) => {
           if (!(error instanceof QdfsError)) throw error;

@@ -25,6 +25,8 @@ export interface MemoryServices {
   readonly sessions?: SessionService;
   readonly control?: ControlApi;
   readonly bulk?: BulkHandler;
+  /** As in Runtime. */
+  readonly storeLevel?: number | undefined;
 }
 
 /** The access control of a simulated cluster. */

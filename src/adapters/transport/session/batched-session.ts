@@ -7,10 +7,12 @@
  *                │ ▼           │
  *               pausing ◄──────┘
  */
+
 import { backoffMs } from "../../../core/base/concurrency/backoff.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
-import type { NodeNumber } from "../../../core/base/ids.ts";
+import { type NodeNumber, nodeName } from "../../../core/base/ids.ts";
 import { formatDuration } from "../../../core/base/units.ts";
+import { formatOtherLevel, otherLevelIn, ownLevelOf } from "../../../core/cluster/levels/store-level.ts";
 import {
   BATCH_BYTES_MAX,
   MESSAGE_BYTES_MAX,
@@ -168,9 +170,19 @@ export class BatchedSession implements Session {
       this.#connect();
       return;
     }
-    const isRefusal = cause.code === "WRONG_CLUSTER" || cause.code === "ACCESS_DENIED";
+    const otherLevel = otherLevelIn(cause);
+    if (otherLevel !== undefined) this.#noteOtherLevel(otherLevel);
+    const isRefusal = cause.code === "WRONG_CLUSTER" || cause.code === "ACCESS_DENIED" || otherLevel !== undefined;
     this.#pause(isRefusal ? cause : this.#error("NODE_UNREACHABLE", cause.message));
     if (cause.code === "DISK_REFUSED") this.#options.disks?.refused(server, cause, this.address); // this may close the session
+  }
+
+  /** Logs the first of a series of refusals. */
+  #noteOtherLevel(server: number): void {
+    if (otherLevelIn(this.#phase.failure) === server) return;
+    const { runtime } = this.#options;
+    const name = this.#node === undefined ? "a DataNode" : nodeName(this.#node);
+    runtime.log.warn(`${name} at ${this.address} ${formatOtherLevel({ server, caller: ownLevelOf(runtime) })}`);
   }
 
   /** The peer hangs or is cut off. We keep trying to reconnect, but no call should wait for it. */

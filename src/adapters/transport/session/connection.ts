@@ -2,8 +2,10 @@
  * One connection of a session's client. The first batch in each direction is a hello. Every batch carries the Lamport counter,
  * and between DataNodes the commit count (P34).
  */
+
 import { QdfsError } from "../../../core/base/errors.ts";
 import { type NodeNumber, nodeName, parseNodeName } from "../../../core/base/ids.ts";
+import { ownLevelOf, requireSameLevel, storeLevelOf } from "../../../core/cluster/levels/store-level.ts";
 import { CONNECT_MS } from "../../../core/limits.ts";
 import type { Cancel, DiskWitness, LamportCounter, Runtime } from "../../../core/ports.ts";
 import { batchCodec } from "../../../core/wire/codec.ts";
@@ -57,7 +59,7 @@ export class SessionConnection {
       },
       ended: (cause) => this.#events?.ended(cause),
     });
-    this.write({ hello: options.hello() });
+    this.write({ hello: { ...options.hello(), storeLevel: ownLevelOf(options.runtime) } });
     this.#cancelTimeout = options.runtime.timers.after(CONNECT_MS, () =>
       this.#events?.ended(this.#unreachable(`no connection within ${CONNECT_MS} ms`)),
     );
@@ -109,6 +111,7 @@ export class SessionConnection {
   /** @throws QdfsError NODE_UNREACHABLE */
   #greeted({ hello }: Batch): void {
     this.#checkNode(hello?.node);
+    requireSameLevel("NODE_UNREACHABLE", { server: storeLevelOf(hello ?? {}), caller: ownLevelOf(this.#options.runtime) });
     const refusal = hello ? this.#options.disks?.met(hello) : undefined;
     if (refusal !== undefined) {
       const { code, message, details } = refusal;

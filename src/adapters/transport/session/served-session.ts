@@ -6,10 +6,12 @@
  * not taken are counted. If the budget of all sessions (budget.ts) does not allow more, requests wait and the wire is not
  * read. They go on when the session itself has freed memory.
  */
+
 import { noteAnswer } from "../../../core/access/audit-events.ts";
 import { kindOf, refusalOf } from "../../../core/access/table.ts";
 import { assert, QdfsError } from "../../../core/base/errors.ts";
 import { nodeName } from "../../../core/base/ids.ts";
+import { ownLevelOf, requireSameLevel, storeLevelOf } from "../../../core/cluster/levels/store-level.ts";
 import { BATCH_BYTES_MAX, MESSAGE_BYTES_MAX } from "../../../core/limits.ts";
 import type { Caller, Cancel, Runtime } from "../../../core/ports.ts";
 import { batchCodec } from "../../../core/wire/codec.ts";
@@ -30,11 +32,11 @@ const KIND_MISSING = new QdfsError("BAD_REQUEST", "this server does not know thi
 const CLIENT_LEAP_MAX = 1_024;
 
 /** Returns the caller with the node number from its hello. @throws QdfsError ACCESS_DENIED: it authenticated as somebody else */
-function introduced(caller: Caller, { node, storeLevel = 0 }: Hello): Caller {
+function introduced(caller: Caller, { node }: Hello): Caller {
   const { grant } = caller;
   const isProved = caller.node !== 0 || (grant !== undefined && grant.role !== "datanode");
   if (isProved && node !== caller.node) throw new QdfsError("ACCESS_DENIED", `${grant?.name} claims to be ${nodeName(node)}`);
-  return { ...caller, node, storeLevel };
+  return { ...caller, node };
 }
 
 export class ServedSession {
@@ -179,6 +181,7 @@ export class ServedSession {
       if (!batch.hello) throw HELLO_MISSING;
       this.#caller = introduced(this.#caller, batch.hello);
       handler.hello(batch.hello);
+      requireSameLevel("NODE_UNREACHABLE", { server: ownLevelOf(this.#service), caller: storeLevelOf(batch.hello) });
       const refusal = disks?.met(batch.hello);
       if (refusal !== undefined) throw refusal;
       this.#peer = batch.hello;
@@ -290,7 +293,8 @@ export class ServedSession {
     const signedCommits = signed === this.#signedCommits ? undefined : signed;
     this.#signedCommits = signed;
     const batch = { counter: counter.current(), answers, commits: disks?.commits() ?? 0, signedCommits };
-    const bytes = batchCodec.encode(this.#owesBatch === "hello" ? { ...batch, hello: hello() } : batch, sizeBytes);
+    const greeting = this.#owesBatch === "hello" && { ...hello(), storeLevel: ownLevelOf(this.#service) };
+    const bytes = batchCodec.encode(greeting ? { ...batch, hello: greeting } : batch, sizeBytes);
     this.#owesBatch = undefined;
     budget.sent(bytes.length);
     if (this.#wire.write(bytes)) {

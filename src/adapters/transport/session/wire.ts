@@ -47,6 +47,8 @@ export interface SessionService {
   readonly handler: SessionHandler;
   /** Sent in the first batch of every stream. */
   readonly hello: () => Hello;
+  /** As in Runtime. */
+  readonly storeLevel?: number | undefined;
   readonly counter: LamportCounter;
   /** The memory and session limits, shared by all ports of the server. */
   readonly budget: SessionBudget;

@@ -31,6 +31,7 @@ export const ALARM_KINDS = {
   "replacement-waits": "it has been down for long, but no other DataNode may take its place",
   suspect: "heartbeats are late",
   down: "no heartbeats arrive",
+  "other-level": "it runs a qdfs of another store level, so an upgrade is unfinished",
   unreachable: "its heartbeats arrive, but it cannot be reached at its address",
   flapping: "the DataNode comes and goes, and is held back",
   "low-space": "little disk space is left",

@@ -2480,7 +2480,7 @@ function readRemembered(r: StrictReader, outer: number): Message {
 }
 function writeRemembered(_w: DirectWriter, _m: Message): void {}
 function readNode(r: StrictReader, outer: number): Message {
-  const m: Message = { number: 0, grpc: "", http: "", zone: "", weight: 0, state: 0, diskId: "", standing: 0, run: null, entering: 0, held: false, full: false, format: 0, storeLevel: 0, refused: false, encrypted: false, vacated: "", hostId: "" };
+  const m: Message = { number: 0, grpc: "", http: "", zone: "", weight: 0, state: 0, diskId: "", standing: 0, run: null, entering: 0, held: false, full: false, refused: false, encrypted: false, vacated: "", hostId: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2496,8 +2496,6 @@ function readNode(r: StrictReader, outer: number): Message {
       case 80: m.entering = r.uint64(); break;
       case 160: m.held = r.bool(); break;
       case 176: m.full = r.bool(); break;
-      case 88: m.format = r.uint32(); break;
-      case 96: m.storeLevel = r.uint32(); break;
       case 104: m.refused = r.bool(); break;
       case 112: m.encrypted = r.bool(); break;
       case 122: m.vacated = r.string(); break;
@@ -2519,8 +2517,6 @@ function writeNode(w: DirectWriter, m: Message): void {
   if (m.standing != null) w.uint32(64).int32(m.standing);
   if (m.run != null) { w.uint32(74).fork(); writeRun(w, m.run); w.ldelim(); }
   if (m.entering != null) w.uint32(80).uint64(m.entering);
-  if (m.format != null) w.uint32(88).uint32(m.format);
-  if (m.storeLevel != null) w.uint32(96).uint32(m.storeLevel);
   if (m.refused != null) w.uint32(104).bool(m.refused);
   if (m.encrypted != null) w.uint32(112).bool(m.encrypted);
   if (m.vacated != null) w.uint32(122).string(m.vacated);
@@ -2625,7 +2621,7 @@ function writeConfiguration(w: DirectWriter, m: Message): void {
   if (m.recovered != null) w.uint32(24).bool(m.recovered);
 }
 function readClusterMap(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", generation: 0, version: 0, policy: null, nodes: [], partitions: [], supernodes: [], waitingFor: "", nextNode: 0, gone: [], lives: [], restored: 0, format: 0, security: null, restoredBy: "", members: [], leader: null, voters: [], nextMember: 0, storeLevel: 0, encrypted: false, weightsBySize: false, storage: null, signature: null, accounts: [] };
+  const m: Message = { clusterId: "", generation: 0, version: 0, policy: null, nodes: [], partitions: [], supernodes: [], waitingFor: "", nextNode: 0, gone: [], lives: [], restored: 0, security: null, restoredBy: "", members: [], leader: null, voters: [], nextMember: 0, storeLevel: 0, encrypted: false, weightsBySize: false, storage: null, signature: null, accounts: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2641,7 +2637,6 @@ function readClusterMap(r: StrictReader, outer: number): Message {
       case 82: m.gone.push(readGone(r, r.enter())); break;
       case 90: m.lives.push(readRun(r, r.enter())); break;
       case 96: m.restored = r.uint32(); break;
-      case 104: m.format = r.uint32(); break;
       case 114: m.security = m.security == null && !r.merges ? readSecurity(r, r.enter()) : r.merged(tag, m.security, readSecurity); break;
       case 122: m.restoredBy = r.string(); break;
       case 130: m.members.push(readSuperNodeMember(r, r.enter())); break;
@@ -2674,7 +2669,6 @@ function writeClusterMap(w: DirectWriter, m: Message): void {
   if (m.gone != null) for (const value of m.gone) { w.uint32(82).fork(); writeGone(w, value); w.ldelim(); }
   if (m.lives != null) for (const value of m.lives) { w.uint32(90).fork(); writeRun(w, value); w.ldelim(); }
   if (m.restored != null) w.uint32(96).uint32(m.restored);
-  if (m.format != null) w.uint32(104).uint32(m.format);
   if (m.security != null) { w.uint32(114).fork(); writeSecurity(w, m.security); w.ldelim(); }
   if (m.restoredBy != null) w.uint32(122).string(m.restoredBy);
   if (m.members != null) for (const value of m.members) { w.uint32(130).fork(); writeSuperNodeMember(w, value); w.ldelim(); }
@@ -2903,15 +2897,13 @@ function writeStorageStatus(w: DirectWriter, m: Message): void {
   if (m.droppingBytes != null) w.uint32(168).uint64(m.droppingBytes);
 }
 function readSuperNodeMember(r: StrictReader, outer: number): Message {
-  const m: Message = { number: 0, address: "", diskId: "", format: 0, storeLevel: 0, encrypted: false, leaving: false };
+  const m: Message = { number: 0, address: "", diskId: "", encrypted: false, leaving: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 8: m.number = r.uint32(); break;
       case 18: m.address = r.string(); break;
       case 26: m.diskId = r.string(); break;
-      case 32: m.format = r.uint32(); break;
-      case 40: m.storeLevel = r.uint32(); break;
       case 48: m.encrypted = r.bool(); break;
       case 56: m.leaving = r.bool(); break;
       default: r.skip(tag);
@@ -2924,8 +2916,6 @@ function writeSuperNodeMember(w: DirectWriter, m: Message): void {
   if (m.number != null) w.uint32(8).uint32(m.number);
   if (m.address != null) w.uint32(18).string(m.address);
   if (m.diskId != null) w.uint32(26).string(m.diskId);
-  if (m.format != null) w.uint32(32).uint32(m.format);
-  if (m.storeLevel != null) w.uint32(40).uint32(m.storeLevel);
   if (m.encrypted != null) w.uint32(48).bool(m.encrypted);
   if (m.leaving != null) w.uint32(56).bool(m.leaving);
 }
@@ -3030,40 +3020,6 @@ function readSetSecurityReply(r: StrictReader, outer: number): Message {
   return m;
 }
 function writeSetSecurityReply(_w: DirectWriter, _m: Message): void {}
-function readUpgradeStoreRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { level: 0, dryRun: false };
-  while (r.pos < r.len) {
-    const tag = r.exact32();
-    switch (tag) {
-      case 8: m.level = r.uint32(); break;
-      case 16: m.dryRun = r.bool(); break;
-      default: r.skip(tag);
-    }
-  }
-  r.len = outer;
-  return m;
-}
-function writeUpgradeStoreRequest(w: DirectWriter, m: Message): void {
-  if (m.level != null) w.uint32(8).uint32(m.level);
-  if (m.dryRun != null) w.uint32(16).bool(m.dryRun);
-}
-function readUpgradeStoreReply(r: StrictReader, outer: number): Message {
-  const m: Message = { levelBefore: 0, level: 0 };
-  while (r.pos < r.len) {
-    const tag = r.exact32();
-    switch (tag) {
-      case 8: m.levelBefore = r.uint32(); break;
-      case 16: m.level = r.uint32(); break;
-      default: r.skip(tag);
-    }
-  }
-  r.len = outer;
-  return m;
-}
-function writeUpgradeStoreReply(w: DirectWriter, m: Message): void {
-  if (m.levelBefore != null) w.uint32(8).uint32(m.levelBefore);
-  if (m.level != null) w.uint32(16).uint32(m.level);
-}
 function readRequireEncryptionRequest(r: StrictReader, outer: number): Message {
   const m: Message = {  };
   while (r.pos < r.len) {
@@ -3629,7 +3585,7 @@ function writeGrant(w: DirectWriter, m: Message): void {
   if (m.prefixes != null) for (const value of m.prefixes) w.uint32(26).string(value);
 }
 function readFollowRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", generation: 0, life: "", supernode: "", lives: [], dryRun: false, storeLevel: 0 };
+  const m: Message = { clusterId: "", generation: 0, life: "", supernode: "", lives: [], dryRun: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3639,7 +3595,6 @@ function readFollowRequest(r: StrictReader, outer: number): Message {
       case 34: m.supernode = r.string(); break;
       case 42: m.lives.push(readRun(r, r.enter())); break;
       case 48: m.dryRun = r.bool(); break;
-      case 56: m.storeLevel = r.uint32(); break;
       default: r.skip(tag);
     }
   }
@@ -3653,7 +3608,6 @@ function writeFollowRequest(w: DirectWriter, m: Message): void {
   if (m.supernode != null) w.uint32(34).string(m.supernode);
   if (m.lives != null) for (const value of m.lives) { w.uint32(42).fork(); writeRun(w, value); w.ldelim(); }
   if (m.dryRun != null) w.uint32(48).bool(m.dryRun);
-  if (m.storeLevel != null) w.uint32(56).uint32(m.storeLevel);
 }
 function readFollowReply(r: StrictReader, outer: number): Message {
   const m: Message = { map: null, number: 0, diskId: "" };
@@ -3676,7 +3630,7 @@ function writeFollowReply(w: DirectWriter, m: Message): void {
   if (m.diskId != null) w.uint32(26).string(m.diskId);
 }
 function readJoinRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", number: 0, diskId: "", grpc: "", http: "", zone: "", weight: 0, capacityBytes: 0, version: "", mapGeneration: 0, mapVersion: 0, replicas: [], runs: [], alone: false, writtenAtMs: 0, life: "", entered: 0, hostId: "", format: 0, tentative: false, storeLevel: 0, mapStoreLevel: 0, encrypted: false };
+  const m: Message = { clusterId: "", number: 0, diskId: "", grpc: "", http: "", zone: "", weight: 0, capacityBytes: 0, version: "", mapGeneration: 0, mapVersion: 0, replicas: [], runs: [], alone: false, writtenAtMs: 0, life: "", entered: 0, hostId: "", tentative: false, encrypted: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3698,10 +3652,7 @@ function readJoinRequest(r: StrictReader, outer: number): Message {
       case 122: m.life = r.string(); break;
       case 112: m.entered = r.uint64(); break;
       case 98: m.hostId = r.string(); break;
-      case 152: m.format = r.uint32(); break;
       case 160: m.tentative = r.bool(); break;
-      case 176: m.storeLevel = r.uint32(); break;
-      case 192: m.mapStoreLevel = r.uint32(); break;
       case 184: m.encrypted = r.bool(); break;
       default: r.skip(tag);
     }
@@ -3727,12 +3678,9 @@ function writeJoinRequest(w: DirectWriter, m: Message): void {
   if (m.life != null) w.uint32(122).string(m.life);
   if (m.writtenAtMs != null) w.uint32(128).int64(m.writtenAtMs);
   if (m.mapVersion != null) w.uint32(136).uint64(m.mapVersion);
-  if (m.format != null) w.uint32(152).uint32(m.format);
   if (m.tentative != null) w.uint32(160).bool(m.tentative);
   if (m.replicas != null) for (const value of m.replicas) { w.uint32(170).fork(); writeReplicaSet(w, value); w.ldelim(); }
-  if (m.storeLevel != null) w.uint32(176).uint32(m.storeLevel);
   if (m.encrypted != null) w.uint32(184).bool(m.encrypted);
-  if (m.mapStoreLevel != null) w.uint32(192).uint32(m.mapStoreLevel);
 }
 function readJoinReply(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, map: null };
@@ -3753,7 +3701,7 @@ function writeJoinReply(w: DirectWriter, m: Message): void {
   { w.uint32(18).fork(); ClusterMap.write(w, m.map); w.ldelim(); }
 }
 function readHeartbeatRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, savedBytes: 0, fileSystem: null, leftoverPartitions: 0, capacityBytes: 0, freeBytes: 0, lacksInodes: false, oldDatabase: null, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, olderCopiesFound: 0, alarms: [], version: "", run: "", wantsRest: false, serial: 0, commits: 0, life: "", format: 0, storeLevel: 0, mapStoreLevel: 0, encrypted: false, mapEncrypted: false, audit: null, strangers: [], garbage: null, storage: null, health: null, copyBytes: 0, workers: [], callers: [], readTimes: [], writeTimes: [] };
+  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, savedBytes: 0, fileSystem: null, leftoverPartitions: 0, capacityBytes: 0, freeBytes: 0, lacksInodes: false, oldDatabase: null, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, olderCopiesFound: 0, alarms: [], version: "", run: "", wantsRest: false, serial: 0, commits: 0, life: "", encrypted: false, mapEncrypted: false, audit: null, strangers: [], garbage: null, storage: null, health: null, copyBytes: 0, workers: [], callers: [], readTimes: [], writeTimes: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3784,9 +3732,6 @@ function readHeartbeatRequest(r: StrictReader, outer: number): Message {
       case 648: m.serial = r.uint64(); break;
       case 200: m.commits = r.uint64(); break;
       case 210: m.life = r.string(); break;
-      case 216: m.format = r.uint32(); break;
-      case 400: m.storeLevel = r.uint32(); break;
-      case 408: m.mapStoreLevel = r.uint32(); break;
       case 416: m.encrypted = r.bool(); break;
       case 424: m.mapEncrypted = r.bool(); break;
       case 226: m.audit = m.audit == null && !r.merges ? readSeal(r, r.enter()) : r.merged(tag, m.audit, readSeal); break;
@@ -3826,15 +3771,12 @@ function writeHeartbeatRequest(w: DirectWriter, m: Message): void {
   if (m.run != null) w.uint32(194).string(m.run);
   if (m.commits != null) w.uint32(200).uint64(m.commits);
   if (m.life != null) w.uint32(210).string(m.life);
-  if (m.format != null) w.uint32(216).uint32(m.format);
   if (m.audit != null) { w.uint32(226).fork(); writeSeal(w, m.audit); w.ldelim(); }
   if (m.strangers != null) for (const value of m.strangers) w.uint32(234).string(value);
   if (m.garbage != null) { w.uint32(242).fork(); writeGarbage(w, m.garbage); w.ldelim(); }
   if (m.callers != null) for (const value of m.callers) w.uint32(250).string(value);
   if (m.readTimes?.length > 0) { w.uint32(322).fork(); for (const value of m.readTimes) w.uint64(value); w.ldelim(); }
   if (m.writeTimes?.length > 0) { w.uint32(330).fork(); for (const value of m.writeTimes) w.uint64(value); w.ldelim(); }
-  if (m.storeLevel != null) w.uint32(400).uint32(m.storeLevel);
-  if (m.mapStoreLevel != null) w.uint32(408).uint32(m.mapStoreLevel);
   if (m.encrypted != null) w.uint32(416).bool(m.encrypted);
   if (m.mapEncrypted != null) w.uint32(424).bool(m.mapEncrypted);
   if (m.storage != null) { w.uint32(482).fork(); writeStorageReport(w, m.storage); w.ldelim(); }
@@ -4683,7 +4625,7 @@ function writeStatusReply(w: DirectWriter, m: Message): void {
   if (m.storage != null) { w.uint32(322).fork(); writeStorageStatus(w, m.storage); w.ldelim(); }
 }
 function readSuperNodeStatus(r: StrictReader, outer: number): Message {
-  const m: Message = { number: 0, address: "", leads: false, votes: false, up: false, silentMs: 0, version: "", mapVersion: 0, leaving: false, storeLevel: 0, workers: [] };
+  const m: Message = { number: 0, address: "", leads: false, votes: false, up: false, silentMs: 0, version: "", mapVersion: 0, leaving: false, workers: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -4696,7 +4638,6 @@ function readSuperNodeStatus(r: StrictReader, outer: number): Message {
       case 58: m.version = r.string(); break;
       case 64: m.mapVersion = r.uint64(); break;
       case 72: m.leaving = r.bool(); break;
-      case 80: m.storeLevel = r.uint32(); break;
       case 642: m.workers.push(readWorkerReport(r, r.enter())); break;
       default: r.skip(tag);
     }
@@ -4714,7 +4655,6 @@ function writeSuperNodeStatus(w: DirectWriter, m: Message): void {
   if (m.version != null) w.uint32(58).string(m.version);
   if (m.mapVersion != null) w.uint32(64).uint64(m.mapVersion);
   if (m.leaving != null) w.uint32(72).bool(m.leaving);
-  if (m.storeLevel != null) w.uint32(80).uint32(m.storeLevel);
   if (m.workers != null) for (const value of m.workers) { w.uint32(642).fork(); writeWorkerReport(w, value); w.ldelim(); }
 }
 function readInsecure(r: StrictReader, outer: number): Message {
@@ -5296,7 +5236,7 @@ function writeLeadRequest(w: DirectWriter, m: Message): void {
   if (m.restMs != null) w.uint32(160).uint32(m.restMs);
 }
 function readVoteReply(r: StrictReader, outer: number): Message {
-  const m: Message = { granted: false, promised: null, accepted: null, inForce: null, mapVersion: 0, version: "", format: 0, storeLevel: 0, lastEvent: 0, audit: null, lastSeen: null, alarms: [], wantsRest: false, encrypted: false };
+  const m: Message = { granted: false, promised: null, accepted: null, inForce: null, mapVersion: 0, version: "", lastEvent: 0, audit: null, lastSeen: null, alarms: [], wantsRest: false, encrypted: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5306,8 +5246,6 @@ function readVoteReply(r: StrictReader, outer: number): Message {
       case 34: m.inForce = m.inForce == null && !r.merges ? ClusterMap.read(r, r.enter()) : r.merged(tag, m.inForce, ClusterMap.read); break;
       case 40: m.mapVersion = r.uint64(); break;
       case 50: m.version = r.string(); break;
-      case 56: m.format = r.uint32(); break;
-      case 64: m.storeLevel = r.uint32(); break;
       case 72: m.lastEvent = r.uint64(); break;
       case 82: m.audit = m.audit == null && !r.merges ? readSeal(r, r.enter()) : r.merged(tag, m.audit, readSeal); break;
       case 90: m.lastSeen = m.lastSeen == null && !r.merges ? readLastSeen(r, r.enter()) : r.merged(tag, m.lastSeen, readLastSeen); break;
@@ -5328,8 +5266,6 @@ function writeVoteReply(w: DirectWriter, m: Message): void {
   if (m.inForce != null) { w.uint32(34).fork(); ClusterMap.write(w, m.inForce); w.ldelim(); }
   if (m.mapVersion != null) w.uint32(40).uint64(m.mapVersion);
   if (m.version != null) w.uint32(50).string(m.version);
-  if (m.format != null) w.uint32(56).uint32(m.format);
-  if (m.storeLevel != null) w.uint32(64).uint32(m.storeLevel);
   if (m.lastEvent != null) w.uint32(72).uint64(m.lastEvent);
   if (m.audit != null) { w.uint32(82).fork(); writeSeal(w, m.audit); w.ldelim(); }
   if (m.lastSeen != null) { w.uint32(90).fork(); writeLastSeen(w, m.lastSeen); w.ldelim(); }
@@ -6473,8 +6409,6 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   MapSignature: { read: readMapSignature, write: writeMapSignature },
   SetSecurityRequest: { read: readSetSecurityRequest, write: writeSetSecurityRequest },
   SetSecurityReply: { read: readSetSecurityReply, write: writeSetSecurityReply },
-  UpgradeStoreRequest: { read: readUpgradeStoreRequest, write: writeUpgradeStoreRequest },
-  UpgradeStoreReply: { read: readUpgradeStoreReply, write: writeUpgradeStoreReply },
   RequireEncryptionRequest: { read: readRequireEncryptionRequest, write: writeRequireEncryptionRequest },
   RequireEncryptionReply: { read: readRequireEncryptionReply, write: writeRequireEncryptionReply },
   Account: { read: readAccount, write: writeAccount },
