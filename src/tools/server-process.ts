@@ -1,6 +1,6 @@
 /** A server of the executable as a real process: started, signalled and restarted. It is always ended by its process id. */
 
-import { readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { Child } from "../host/supervisor/child.ts";
 import type { ReadyLine } from "../host/supervisor/child-protocol.ts";
 import { endWithThisProcess } from "./children.ts";
@@ -38,8 +38,10 @@ export class ServerProcess {
   async start(...more: readonly string[]): Promise<ReadyLine> {
     // If the system chose the port, an outgoing connection could take it while the server is down.
     const port = this.#ready?.grpc.split(":").at(-1) ?? String(await freePort());
-    const [stdout, stderr] = [`${this.#log}.out`, `${this.#log}.err`];
-    writeFileSync(stdout, ""); // without the ready line of the last start
+    const [outFile, stderr] = [`${this.#log}.out`, `${this.#log}.err`];
+    writeFileSync(outFile, ""); // without the ready line of the last start
+    // A SuperNode prints its secrets into a pipe, but not into a file.
+    const stdout = this.role === "supernode" ? (line: string): void => appendFileSync(outFile, `${line}\n`) : outFile;
     const child = new Child([this.binary, this.role, ...this.#args(port), ...more, "--json"], { env: this.#env, stdout, stderr });
     this.#child = child;
     endWithThisProcess(child);

@@ -26,7 +26,12 @@ export class S3Gateway extends S3Caller {
       name: "the gateway",
       onLine: (line, stream) => stream === "stderr" && process.stderr.write(`${line}\n`),
     });
-    return new S3Gateway(await server.ready, server.child);
+    const ready = await server.ready;
+    // A gateway never prints a secret that it was given.
+    return new S3Gateway(
+      { ...ready, secretKey: ready.secretKey || ({ ...env, ...more }.QDFS_S3_SECRET_KEY ?? "") },
+      server.child,
+    );
   }
 
   /** The same gateway for somebody with another key, or with none. */

@@ -1,6 +1,6 @@
 /** Where the secrets that a server makes go: to a terminal, or to a private file. Any other output may end up in a log. */
 import { createHash } from "node:crypto";
-import { accessSync, constants, existsSync, mkdirSync, mkdtempSync, statSync } from "node:fs";
+import { accessSync, constants, existsSync, fstatSync, mkdirSync, mkdtempSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { Option } from "clipanion";
@@ -18,6 +18,7 @@ const NAMES = {
   recoveryKey: "QDFS_RECOVERY_KEY",
   accessKey: "QDFS_S3_ACCESS_KEY",
   secretKey: "QDFS_S3_SECRET_KEY",
+  consoleLink: "QDFS_CONSOLE_LINK",
 } as const;
 
 export type Secrets = { readonly [Name in keyof typeof NAMES]?: string | undefined };
@@ -33,13 +34,25 @@ export function printsSecrets(named: string | undefined): boolean {
   return named === undefined && (process.stdout.isTTY || process.env[PARENT_ENV] !== undefined);
 }
 
+/** Whether the output is kept: in a file, in systemd's journal, or by the first process of a container or a machine. */
+export function isLogged(): boolean {
+  if (process.stdout.isTTY) return false;
+  const output = fstatSync(process.stdout.fd);
+  return output.isFile() || process.env.JOURNAL_STREAM === `${output.dev}:${output.ino}` || process.ppid <= 1;
+}
+
+/** Like `printsSecrets`, but also true for a program that has started the server with --json, and reads its ready line. */
+export function answersWithSecrets(named: string | undefined, json: boolean): boolean {
+  return printsSecrets(named) || (named === undefined && json && !isLogged());
+}
+
 /** The file for the secrets that a server may not print. The caller prints its name. Call this only if there is a secret. */
 export function secretsFileFor(named: string | undefined, dataDir: string, isEncrypted: boolean): string {
   return named ?? (isEncrypted ? secretsFileOutside(dataDir) : join(resolve(dataDir), GENERATED_SECRETS));
 }
 
 /** The disk of an encrypted store must hold no readable secret, so the file is among the user's settings. */
-function secretsFileOutside(dataDir: string): string {
+export function secretsFileOutside(dataDir: string): string {
   const name = `secrets-${createHash("sha256").update(resolve(dataDir)).digest("hex").slice(0, 8)}`;
   const settings = dirname(clustersFile());
   try {

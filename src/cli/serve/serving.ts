@@ -21,8 +21,9 @@ export interface GatewayReady extends S3Access {
 export interface ConsoleReady {
   readonly event: "ready";
   readonly role: "console";
-  /** The one-time sign-in link of the web console. */
-  readonly link: string;
+  /** The one-time sign-in link of the web console. If the output is a log, the link is in `secretsFile` instead. */
+  readonly link?: string;
+  readonly secretsFile?: string;
   readonly pid: number;
 }
 

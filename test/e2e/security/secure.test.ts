@@ -111,7 +111,7 @@ test("every bad token gets a sentence that says what to do", async () => {
   const revoked = await tokenFor("--name", "former");
   await cluster.ok(["token", "revoke", "former"]);
   const tokens = {
-    missing: [own.addresses.join(), "this cluster is secure. Log in with a token: qdfs login TOKEN"],
+    missing: [own.addresses.join(), "this cluster is secure. Log in with a token: qdfs login"],
     wrong: [formatToken({ ...own, seed: foreign.seed }), "does not know the key, or has revoked it. Log in with a token"],
     revoked: [revoked, "does not know the key, or has revoked it. Log in with a token"],
     expired: [await tokenFor("--ttl", "1ms", "--name", "old"), "the token of old has expired. An administrator makes a new one"],
@@ -216,17 +216,20 @@ test.if(LONG && process.platform === "linux")("the first start prints the comman
   const env = { HOME: files.path, PATH: process.env.PATH ?? "", NO_COLOR: "1" };
   const dir = (name: string) => join(files.path, name);
   const args = ["--host", "127.0.0.2", "--port", "0", "--secure", "--data", dir("super")];
-  const superNode = spawnServer<string>([builtBinary(), "supernode", ...args], { env });
+  let said = "";
+  await using terminal = new Bun.Terminal({ cols: 500, data: (_, bytes) => (said += Buffer.from(bytes).toString()) });
+  const superNode = Bun.spawn([builtBinary(), "supernode", ...args], { env, terminal });
   const nodes: ServerProcess[] = [];
   try {
-    await superNode.ready;
-    await until(() => superNode.rows.some((line) => line.includes("Keep it elsewhere")), "the last line is printed");
-    const said = superNode.rows.join("\n");
-    const [, token = ""] = /^ {2}qdfs login (\S+)$/m.exec(said) ?? [];
-    const [, toJoin = ""] = /^ {2}qdfs datanode (.+)$/m.exec(said) ?? [];
+    await until(() => said.includes("Keep it elsewhere"), "the last line is printed");
+    const [, token = ""] = /^ {2}echo (\S+) \| qdfs login$/m.exec(said) ?? [];
+    const [, QDFS_SUPERNODE = "", toJoin = ""] = /^ {2}QDFS_SUPERNODE=(\S+) qdfs datanode (.+)$/m.exec(said) ?? [];
     for (const host of ["127.0.0.2", "127.0.0.3", "127.0.0.4"]) {
       const words = toJoin.replace("DIR", dir(host)).replace("HOST", host).split(" ");
-      const node = new ServerProcess(builtBinary(), "datanode", (port) => [...words, "--port", port], dir(`log-${host}`), env);
+      const node = new ServerProcess(builtBinary(), "datanode", (port) => [...words, "--port", port], dir(`log-${host}`), {
+        ...env,
+        QDFS_SUPERNODE,
+      });
       nodes.push(node);
       await node.start();
     }
@@ -235,7 +238,7 @@ test.if(LONG && process.platform === "linux")("the first start prints the comman
     expect((await qdfs("put", "-", "/a", "--wait", "1m")).exit).toBe(Exit.DONE);
     expect((await qdfs("nodes")).stdout.toString()).toMatch(/127\.0\.0\.2:.*127\.0\.0\.3:.*127\.0\.0\.4:/s);
   } finally {
-    superNode.child.kill("SIGKILL");
+    superNode.kill("SIGKILL");
     await Promise.all([superNode.exited, ...nodes.map((node) => node.stop())]);
   }
 });

@@ -7,6 +7,7 @@ import { accessLogOptions, openedAccessLog } from "../../flags/access-log-flags.
 import { logFormatOption } from "../../flags/log-format-flag.ts";
 import { PORT_MAX } from "../../flags/options.ts";
 import type { Output } from "../../output/output.ts";
+import { isLogged, secretsFileOutside, writeSecrets } from "../../serve/secrets-file.ts";
 import { serverRuntime } from "../../serve/server-runtime.ts";
 import { type ConsoleReady, serveUntilStopped } from "../../serve/serving.ts";
 
@@ -53,7 +54,13 @@ export class ConsoleCommand extends ClientCommand {
       accessLog,
       allowsOthers: this.allowOther,
     });
-    const ready: ConsoleReady = { event: "ready", role: "console", link, pid: process.pid };
-    return await serveUntilStopped(output, ready, `Open this link in your browser. Press Ctrl-C to stop.\n  ${link}`, drain);
+    const ready: ConsoleReady = { event: "ready", role: "console", pid: process.pid };
+    if (!isLogged()) {
+      const words = `Open this link in your browser. Press Ctrl-C to stop.\n  ${link}`;
+      return await serveUntilStopped(output, { ...ready, link }, words, drain);
+    }
+    const secretsFile = secretsFileOutside(`/console-${port}`);
+    writeSecrets(secretsFile, { consoleLink: link });
+    return await serveUntilStopped(output, { ...ready, secretsFile }, `The link for your browser is in ${secretsFile}`, drain);
   }
 }

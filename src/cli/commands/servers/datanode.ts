@@ -47,7 +47,8 @@ export class DataNodeCommand extends ServerCommand {
       A new DataNode without --data and --supernode is a trial. It joins a \`qdfs supernode\` on this machine, but not the
       cluster of \`qdfs server\` or \`qdfs up\`, which would move files into the trial's directory.
 
-      To join a secure cluster, it needs a token instead of an address. \`qdfs token create --node\` prints the whole command.
+      To join a secure cluster, it needs a token instead of an address. \`qdfs token create --node\` prints one. Put it
+      into QDFS_SUPERNODE, or into the file that --supernode-file names.
 
       On a server with several disks, give --data once for each disk. Each disk gets its own DataNode, a child process of this
       command. The first DataNode listens on --port, the next ones on the ports after it; with --port 0 each takes a free port.
@@ -61,10 +62,7 @@ export class DataNodeCommand extends ServerCommand {
     examples: [
       ["A trial on this machine; give each DataNode its own port", "$0 datanode --port 5001"],
       ["With a data directory of your choice", "$0 datanode --port 7101 --data ./dn1 --supernode 127.0.0.1:7000"],
-      [
-        "All disks of a server",
-        "$0 datanode --port 7101 --data /disk1/qdfs --data /disk2/qdfs --supernode qdfs1-…@10.0.0.9:7000",
-      ],
+      ["All disks of a server", "$0 datanode --port 7101 --data /disk1/qdfs --data /disk2/qdfs --supernode-file join-token"],
       [
         "In another rack, with twice the weight",
         "$0 datanode --port 7102 --data ./dn2 --supernode 127.0.0.1:7000 --zone rack2 --weight 2",

@@ -1,6 +1,7 @@
 import { Command, Option } from "clipanion";
 import { type Exit, QdfsError } from "../../../core/base/errors.ts";
 import { parseAddresses, parseCount } from "../../../core/base/units.ts";
+import { isGeneratedKey } from "../../../frontends/iam/keys/open-keys.ts";
 import type { S3Options } from "../../../frontends/s3/serve.ts";
 import { PARENT_ENV } from "../../../host/supervisor/child-protocol.ts";
 import { DEFAULT_SUPERNODE } from "../../base/base-command.ts";
@@ -14,11 +15,14 @@ import { addressesOf } from "../../locations/clusters.ts";
 import type { Output } from "../../output/output.ts";
 import { GatewayCommand, gatewaySettingsOf, groupOptionsOf } from "../../serve/gateway-command.ts";
 import { formatAccess, formatListening, givenKey } from "../../serve/s3-access.ts";
+import { answersWithSecrets } from "../../serve/secrets-file.ts";
 import { serverRuntime } from "../../serve/server-runtime.ts";
 import { CLUSTER_HEALTH_ROUTE } from "../../serve/service-command.ts";
 import { endWithParent, type GatewayReady, serveUntilStopped } from "../../serve/serving.ts";
 
 const PORT_DEFAULT = "9000";
+const SECRET_HINT =
+  "  its secret key is printed only on a terminal. To get another key: qdfs key create --role writer --policies";
 
 export class S3Command extends GatewayCommand {
   static override paths = [["s3"]];
@@ -34,15 +38,15 @@ export class S3Command extends GatewayCommand {
       permissions with the cluster on every request. If the DataNodes are encrypted, so is the cache.
 
       For a secure cluster, a gateway needs a token of its own (\`qdfs token create --role gateway\`), which you pass in
-      QDFS_SUPERNODE or --supernode. Each client gets an access key from \`qdfs key create\`, and can do what this key allows.
+      QDFS_SUPERNODE or --supernode-file. Each client gets an access key from \`qdfs key create\`, and can do what it allows.
 
-      In an open cluster, all clients share an access key, which the first gateway generates. To add one that your scripts
-      already use, set QDFS_S3_ACCESS_KEY and QDFS_S3_SECRET_KEY.
+      In an open cluster, all clients share an access key, which the first gateway generates. Its secret is printed on a
+      terminal, but never into a log. To add a key that your scripts already use, set QDFS_S3_ACCESS_KEY and QDFS_S3_SECRET_KEY.
     `,
     examples: [
       ["For the cluster on this machine", "$0 s3"],
       ["For another cluster, and reachable from elsewhere", "$0 s3 --supernode 10.0.0.9:7000 --host 10.0.0.5"],
-      ["For a secure cluster", "$0 s3 --supernode qdfs1-…@10.0.0.9:7000 --host 10.0.0.5"],
+      ["For a secure cluster", "$0 s3 --supernode-file gateway-token --host 10.0.0.5"],
       ["On four CPU cores", "$0 s3 --host 10.0.0.5 --gateways 4"],
       ["Over HTTPS", "$0 s3 --host 10.0.0.5 --tls-cert fullchain.pem --tls-key privkey.pem"],
       ["Buckets also as photos.s3.example.com", "$0 s3 --domain s3.example.com"],
@@ -83,10 +87,14 @@ export class S3Command extends GatewayCommand {
       { ...settings, host: this.host, port, addresses, key, cache, runtime },
       group,
     );
-    const ready: GatewayReady = { event: "ready", role: "s3", ...access, pid: process.pid };
+    const isGenerated = key === undefined && isGeneratedKey(access);
+    const isShown = isGenerated && answersWithSecrets(undefined, this.json);
+    const secretKey = isShown ? access.secretKey : "";
+    const ready: GatewayReady = { event: "ready", role: "s3", ...access, secretKey, pid: process.pid };
     const words = [
       `qdfs s3 is running on ${formatListening(access.endpoint)} (pid ${process.pid})`,
-      ...formatAccess(access, key === undefined),
+      ...(isGenerated && !isShown ? [SECRET_HINT] : []),
+      ...formatAccess(access, isShown),
     ];
     this.noteHealth(output, access.endpoint, CLUSTER_HEALTH_ROUTE);
     return await serveUntilStopped(output, ready, words.join("\n"), drain);

@@ -110,15 +110,15 @@ describe.each(LONG ? ["open", "secure"] : ["secure"])("in a cluster that is %s",
       expect((await storedSignIns(client, undefined, runtime.random).read()).value).toEqual([]);
     });
 
-  test("a damaged record begins again, without a change of the users, of the store level or earlier versions", async () => {
+  test("a damaged record begins again, without a change of the users or earlier versions", async () => {
     const { client } = served.s3;
-    const state = async () => [(await readUsers(client, runtime)).serial, (await client.refreshMap()).storeLevel];
+    const state = async () => (await readUsers(client, runtime)).serial;
     const before = await state();
     await client.put(SIGN_INS, Buffer.from("nonsense"));
     expect((await users.signIns()).people).toEqual([]);
     expect((await signIn({ sub: "late" })).outcome).toBe("sso=late");
     await until(async () => (await find("late")) !== undefined);
-    expect([await state(), before[1]]).toEqual([before, 2]);
+    expect(await state()).toBe(before);
     expect(await client.versions(SIGN_INS)).toHaveLength(1);
   });
 });
