@@ -19,7 +19,6 @@ test(
     for (const sizeBytes of [4, 8]) await put(`${root}/replaced`, sizeBytes);
     await putAndRemove(`${root}/in/marked`, 16);
 
-    await buckets.list(); // waits until the new SuperNode has heard from the DataNodes
     const sizesOf = async (path: string) => (await usageOf(client, path)).sizes;
     expect(await sizesOf("/")).toEqual({ currentBytes: 8, oldVersionBytes: 4, trashBytes: 19, movedBytes: 0 });
     expect(await sizesOf(root)).toEqual({ currentBytes: 8, oldVersionBytes: 4, trashBytes: 18, movedBytes: 0 });
