@@ -24,16 +24,8 @@ export class AwsConfig {
 
   /** The settings of these sections. An indented one has a name such as `s3.addressing_style`. */
   section(...names: readonly string[]): Settings {
-    return new Map(this.#in(names).map(({ parent, name, value }) => [parent === undefined ? name : `${parent}.${name}`, value]));
-  }
-
-  /** The same without regard to indentation. The last setting of a name counts. */
-  flatSection(...names: readonly string[]): Settings {
-    return new Map(this.#in(names).map(({ name, value }) => [name, value]));
-  }
-
-  #in(names: readonly string[]): readonly Setting[] {
-    return this.#settings.filter(({ section }) => names.includes(section));
+    const found = this.#settings.filter(({ section }) => names.includes(section));
+    return new Map(found.map(({ parent, name, value }) => [parent === undefined ? name : `${parent}.${name}`, value]));
   }
 }
 

@@ -11,7 +11,6 @@ import { AwsConfig, FILE_BYTES_MAX, type Settings } from "./aws-config.ts";
 import { type Environment, namesProxy } from "./proxy-variables.ts";
 import { Routes } from "./routes.ts";
 
-/** The region, endpoint and CA bundle are as release 0.9.0 read them. locate-bucket.ts chooses between them and `cli`. */
 export interface AwsProfile {
   readonly accessKey: string;
   readonly secretKey: string;
@@ -20,17 +19,12 @@ export interface AwsProfile {
   readonly endpointUrl: string | undefined;
   /** The file with the certificate authorities for TLS. */
   readonly caBundle: string | undefined;
+  /** Follows `s3` in the name of Amazon's host, as in `-fips.dualstack`. */
+  readonly amazonVariant: string;
   readonly addressingStyle: AddressingStyle | undefined;
-  readonly cli: CliChoice;
   readonly warnings: readonly string[];
   /** Present if the environment names a proxy. */
   readonly routes?: Routes;
-}
-
-/** What the AWS CLI takes from the same variables and files. */
-export interface CliChoice extends Pick<AwsProfile, "region" | "endpointUrl" | "caBundle"> {
-  /** Follows `s3` in the name of Amazon's host, as in `-fips.dualstack`. */
-  readonly amazonVariant: string;
 }
 
 type Variable = (name: string) => string | undefined;
@@ -45,13 +39,8 @@ export function loadAwsProfile(env: Environment, chosen?: string): AwsProfile {
   const hasKeys = chosen === undefined && (variable("AWS_ACCESS_KEY_ID") ?? variable("AWS_SECRET_ACCESS_KEY")) !== undefined;
   const configFile = new AwsConfig(variable("AWS_CONFIG_FILE") ?? join(directory, "config"), hasKeys);
   const credentialsFile = new AwsConfig(variable("AWS_SHARED_CREDENTIALS_FILE") ?? join(directory, "credentials"), hasKeys);
-  const flatSections = (name: string) =>
-    [credentialsFile.flatSection(name), configFile.flatSection(`profile ${name}`, name)] as const;
-  const named = chosen ?? variable("AWS_PROFILE");
-  const cliName = named ?? variable("AWS_DEFAULT_PROFILE") ?? "default";
-  // Earlier releases ignored AWS_DEFAULT_PROFILE, and worked if they found keys without it.
-  const name = named ?? (hasKeys || flatSections("default").some((one) => one.has("aws_access_key_id")) ? "default" : cliName);
-  const [credentials, config] = flatSections(name);
+  const name = chosen ?? variable("AWS_PROFILE") ?? variable("AWS_DEFAULT_PROFILE") ?? "default";
+  const [credentials, config] = [credentialsFile.section(name), configFile.section(`profile ${name}`, name)];
   // Access key, secret and session token all come from the same source.
   const section = credentials.has("aws_access_key_id") ? credentials : config;
   const [accessKey, secretKey, sessionToken] = ["aws_access_key_id", "aws_secret_access_key", "aws_session_token"].map((part) =>
@@ -67,57 +56,47 @@ export function loadAwsProfile(env: Environment, chosen?: string): AwsProfile {
     }
     throw new QdfsError("BAD_USAGE", `${message}: the profile ${JSON.stringify(name)} in ${directory} has none`, { hint });
   }
-  const merged = new Map([...configFile.section(`profile ${name}`, name), ...credentialsFile.section(name)]);
-  const cli = cliChoice(variable, merged, configFile);
-  const warnings = profileWarnings(merged, configFile);
-  if (name !== cliName)
-    warnings.push(
-      `the AWS CLI would use the profile ${JSON.stringify(cliName)} of AWS_DEFAULT_PROFILE, but qdfs uses "default". To choose, set AWS_PROFILE`,
-    );
+  const profile = new Map([...config, ...credentials]);
+  const isOn = (variableName: string): boolean => {
+    const setting = variableName.slice("AWS_".length).toLowerCase();
+    return (variable(variableName) ?? profile.get(`s3.${setting}`) ?? profile.get(setting))?.toLowerCase() === "true";
+  };
   return {
     accessKey,
     secretKey,
     sessionToken,
-    region:
-      variable("AWS_REGION") ??
-      variable("AWS_DEFAULT_REGION") ??
-      (hasKeys ? undefined : credentials.get("region")) ??
-      config.get("region"),
-    endpointUrl: variable("AWS_ENDPOINT_URL_S3") ?? variable("AWS_ENDPOINT_URL") ?? config.get("endpoint_url"),
-    caBundle: variable("AWS_CA_BUNDLE") ?? config.get("ca_bundle"),
-    addressingStyle: (["path", "virtual"] as const).find((style) => style === merged.get("s3.addressing_style")),
-    cli,
-    warnings,
+    region: variable("AWS_REGION") ?? variable("AWS_DEFAULT_REGION") ?? profile.get("region") ?? profile.get("s3.region"),
+    endpointUrl: isOn("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS") ? undefined : configuredEndpoint(variable, profile, configFile),
+    caBundle: variable("AWS_CA_BUNDLE") ?? profile.get("ca_bundle"),
+    amazonVariant: (isOn("AWS_USE_FIPS_ENDPOINT") ? "-fips" : "") + (isOn("AWS_USE_DUALSTACK_ENDPOINT") ? ".dualstack" : ""),
+    addressingStyle: (["path", "virtual"] as const).find((style) => style === profile.get("s3.addressing_style")),
+    warnings: profileWarnings(profile, configFile),
     ...(namesProxy(env) && { routes: new Routes(env) }),
   };
 }
 
-function cliChoice(variable: Variable, profile: Settings, config: AwsConfig): CliChoice {
-  const isOn = (variableName: string): boolean => {
-    const name = variableName.slice("AWS_".length).toLowerCase();
-    return (variable(variableName) ?? profile.get(`s3.${name}`) ?? profile.get(name))?.toLowerCase() === "true";
-  };
-  // Several services advise this plugin, which reads the endpoint that is indented below `s3 =`.
+/**
+ * The AWS CLI reads an endpoint that is indented below `s3 =` only with a plugin, which several services advise. Without the
+ * plugin, it is the last choice here, because whoever has written it does not mean Amazon.
+ */
+function configuredEndpoint(variable: Variable, profile: Settings, config: AwsConfig): string | undefined {
   const hasPlugin = [...config.section("plugins").values()].includes("awscli_plugin_endpoint");
-  const configured =
+  const indented = profile.get("s3.endpoint_url");
+  return (
     variable("AWS_ENDPOINT_URL_S3") ??
     variable("AWS_ENDPOINT_URL") ??
     servicesOf(profile, config).get("s3.endpoint_url") ??
-    (hasPlugin ? profile.get("s3.endpoint_url") : undefined) ??
-    profile.get("endpoint_url");
-  return {
-    region: variable("AWS_REGION") ?? variable("AWS_DEFAULT_REGION") ?? profile.get("region"),
-    endpointUrl: isOn("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS") ? undefined : configured,
-    caBundle: variable("AWS_CA_BUNDLE") ?? profile.get("ca_bundle"),
-    amazonVariant: (isOn("AWS_USE_FIPS_ENDPOINT") ? "-fips" : "") + (isOn("AWS_USE_DUALSTACK_ENDPOINT") ? ".dualstack" : ""),
-  };
+    (hasPlugin ? indented : undefined) ??
+    profile.get("endpoint_url") ??
+    indented
+  );
 }
 
 function servicesOf(profile: Settings, config: AwsConfig): Settings {
   return profile.has("services") ? config.section(`services ${profile.get("services")}`) : new Map();
 }
 
-/** The AWS CLI refuses such profiles. Earlier releases of qdfs worked with them. */
+/** The AWS CLI refuses such profiles. */
 function profileWarnings(profile: Settings, config: AwsConfig): string[] {
   const warnings: string[] = [];
   const style = profile.get("s3.addressing_style") ?? "auto";

@@ -17,9 +17,9 @@ export interface BucketUrlContext {
   readonly chosenEndpoint?: string | undefined;
   /** From the environment or a profile. */
   readonly usualEndpoint?: string | undefined;
-  /** Replaces `usualEndpoint` as the place of a bucket, but has no say in whether a name is a bucket or a host. */
-  readonly overridingEndpoint?: string | undefined;
   readonly region: string;
+  /** See AwsProfile. */
+  readonly amazonVariant?: string;
   /** The URL may name a whole service. Its bucket is then "". */
   readonly mayLackBucket?: boolean;
   /** Whether this name is a known host name. */
@@ -30,10 +30,10 @@ export interface BucketUrlContext {
 export async function parseBucketUrl(text: string, context: BucketUrlContext): Promise<BucketUrl> {
   const [, scheme = "", first = "", rest = ""] = /^(s3|https?):\/\/([^/]+)\/?(.*)$/is.exec(text) ?? [];
   if (first === "" || first.includes("@") || /^[^:[]*:\d*\D/.test(first)) throw badUrl(text);
-  const { chosenEndpoint, overridingEndpoint, usualEndpoint, region } = context;
+  const { chosenEndpoint, usualEndpoint, region, amazonVariant } = context;
   const isS3 = scheme.toLowerCase() === "s3";
   if (isS3 && (await isBucket(first, rest, context))) {
-    const endpoint = chosenEndpoint ?? overridingEndpoint ?? usualEndpoint ?? amazonEndpoint(region);
+    const endpoint = chosenEndpoint ?? usualEndpoint ?? amazonEndpoint(region, amazonVariant);
     if (endpoint === undefined)
       throw new QdfsError("BAD_USAGE", `Amazon has no region ${JSON.stringify(region)}: name the service with --endpoint-url`);
     return { endpoint: requireEndpoint(endpoint), bucket: first, prefix: rest, hasHost: false };
@@ -63,7 +63,7 @@ async function isBucket(first: string, rest: string, context: BucketUrlContext):
 }
 
 /** Undefined: Amazon has no region of such a name. */
-export function amazonEndpoint(region: string, variant = ""): string | undefined {
+function amazonEndpoint(region: string, variant = ""): string | undefined {
   if (!/^[a-z]{2}(-[a-z]+)+-\d+$/.test(region)) return undefined;
   return `https://s3${variant}.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;
 }

@@ -78,7 +78,7 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     "AWS_PROFILE AWS_CONFIG_FILE AWS_SHARED_CREDENTIALS_FILE":
       "the [AWS profile](other-services.md#aws-profiles) that supplies any settings missing from the variables above, and the files that define it",
     "AWS_DEFAULT_PROFILE AWS_IGNORE_CONFIGURED_ENDPOINT_URLS AWS_USE_FIPS_ENDPOINT AWS_USE_DUALSTACK_ENDPOINT":
-      "qdfs warns if they make the AWS CLI [choose another destination](other-services.md#where-qdfs-differs-from-the-aws-cli)",
+      "choose the profile and the endpoint, as in the AWS CLI",
     QDFS_CHECK_ETAGS:
       "`off` lets imports and mirrors copy objects whose ETag [only looks like an MD5](other-services.md#how-services-differ)",
   },

@@ -53,27 +53,35 @@ test.each([
     { config: "[profile b]\nendpoint_url = http://new\n", credentials: `[b]\n${keysOf()}`, env: { AWS_DEFAULT_PROFILE: "b" } },
     "http://new us-east-1",
   ],
+  ["a services section before the profile", { config: `endpoint_url = http://old\n${SERVICES}` }, "http://new us-east-1"],
+  ["a services section, with Amazon's key", { config: SERVICES, credentials: AMAZON_KEYS }, "http://new us-east-1"],
+  ["a lone indented endpoint", { config: "s3 =\n  endpoint_url = http://new\n  region = x\n" }, "http://new x"],
+  ["S3's endpoint", { config: "endpoint_url = http://new\nsts =\n  endpoint_url = http://old\n" }, "http://new us-east-1"],
+  [
+    "an ignored endpoint",
+    { config: "endpoint_url = http://old\nignore_configured_endpoint_urls = True\n" },
+    `${AMAZON} us-east-1`,
+  ],
+  ["FIPS", { config: "use_fips_endpoint = true\n" }, "https://s3-fips.us-east-1.amazonaws.com us-east-1"],
+  [
+    "AWS_DEFAULT_PROFILE beside a default profile",
+    { config: `[profile b]\nendpoint_url = http://new\n${keysOf()}`, env: { AWS_DEFAULT_PROFILE: "b" } },
+    "http://new us-east-1",
+  ],
+  [
+    "a region beside unused keys",
+    { credentials: "[default]\nregion = eu-west-1\n", env: { AWS_ACCESS_KEY_ID: "a", AWS_SECRET_ACCESS_KEY: "b" } },
+    "https://s3.eu-west-1.amazonaws.com eu-west-1",
+  ],
 ])("%s is followed without a warning", async (_, given, place) => {
   expect(await locate(given)).toMatchObject({ place, warnings: [] });
 });
 
 test.each([
-  [{ config: `endpoint_url = http://old\n${SERVICES}` }, "http://old", "would use http://new, but qdfs uses http://old"],
-  [{ config: SERVICES, credentials: AMAZON_KEYS }, AMAZON, "would use http://new"],
-  [{ config: "s3 =\n  endpoint_url = http://old\n" }, "http://old", `would use ${AMAZON}`],
-  [{ config: "endpoint_url = http://new\nsts =\n  endpoint_url = http://old\n" }, "http://old", "would use http://new"],
-  [{ config: "endpoint_url = http://old\nignore_configured_endpoint_urls = True\n" }, "http://old", `would use ${AMAZON}`],
-  [{ config: "use_fips_endpoint = true\n" }, AMAZON, "would use https://s3-fips.us-east-1"],
-  [{ config: SERVICES, url: "s3://minio/photos" }, "https://minio", "if minio is a bucket"],
-  [{ config: "[profile b]\nendpoint_url = http://new\n", env: { AWS_DEFAULT_PROFILE: "b" } }, AMAZON, 'the profile "b"'],
-  [
-    { credentials: "[default]\nregion = x\n", env: { AWS_ACCESS_KEY_ID: "a", AWS_SECRET_ACCESS_KEY: "b" } },
-    AMAZON,
-    "the region x",
-  ],
+  [{ config: SERVICES, url: "s3://my.minio/photos" }, "https://my.minio", "not for a bucket at http://new"],
   [{ config: "services = lost\n" }, AMAZON, "[services lost]"],
   [{ config: "s3 =\n  addressing_style = host\n" }, AMAZON, '"host" is ignored'],
-])("%j keeps the destination of release 0.9.0, with a warning", async (given, endpoint, warning) => {
+])("%j gets a warning", async (given, endpoint, warning) => {
   expect(await locate(given)).toMatchObject({ place: `${endpoint} us-east-1`, warnings: [expect.stringContaining(warning)] });
 });
 
@@ -104,7 +112,7 @@ test
     (a, b) => ({ config: `endpoint_url = ${a}\n`, credentials: `[default]\n${keysOf()}endpoint_url = ${b}\n` }),
     (a, b) => ({ config: SERVICES.replace("http://new", a), env: { AWS_ENDPOINT_URL: b } }),
   ])(
-  "the AWS CLI uses the endpoint that qdfs attributes to it (%#)",
+  "the AWS CLI uses the same endpoint as qdfs (%#)",
   async (filesFor) => {
     using a = await rentedService();
     using b = await rentedService();
@@ -115,7 +123,7 @@ test
     };
     const own = { ...env, ...files, HOME: process.env.HOME, PATH: process.env.PATH, AWS_EC2_METADATA_DISABLED: "true" };
     await Bun.$`aws s3api list-objects-v2 --bucket safe`.env(own).quiet();
-    expect([a.asked, b.asked, loadAwsProfile(env).cli.endpointUrl]).toEqual([[], ["GET localhost/safe"], b.origin]);
+    expect([a.asked, b.asked, loadAwsProfile(env).endpointUrl]).toEqual([[], ["GET localhost/safe"], b.origin]);
   },
   60_000,
 );
