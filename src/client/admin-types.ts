@@ -106,8 +106,6 @@ export interface NodeStatus {
   readonly heldForMs: number;
   readonly badCopiesFound: number;
   readonly badCopiesRepaired: number;
-  /** @deprecated The same as `badCopiesRepaired`. */
-  readonly badCopiesMended: number;
 }
 
 export interface SuperNodeStatus {
@@ -131,7 +129,6 @@ export interface ClusterStatus {
   readonly files: number;
   readonly bytes: number;
   readonly nodes: readonly NodeStatus[];
-  /** Undefined, like `supernodesMayFail`, if the SuperNode runs an older release. */
   readonly supernodes?: readonly SuperNodeStatus[] | undefined;
   /** How many more SuperNodes may fail before the cluster map can no longer be changed. */
   readonly supernodesMayFail?: number | undefined;
@@ -220,8 +217,6 @@ export interface Finding {
   readonly name: string;
   readonly why: string;
   readonly repaired: boolean;
-  /** @deprecated The same as `repaired`. */
-  readonly mended: boolean;
 }
 
 /** The last pass of a DataNode over its disk, which may still be running. */
@@ -246,10 +241,6 @@ export interface NodeScrub {
   readonly unrepaired: number;
   readonly untried: number;
   readonly findings: readonly Finding[];
-  /** @deprecated The same as `repaired`. */
-  readonly mended: number;
-  /** @deprecated The same as `unrepaired`. */
-  readonly unmended: number;
 }
 
 export interface NodeRepair {
@@ -257,8 +248,6 @@ export interface NodeRepair {
   readonly findings: readonly Finding[];
   /** Files that could not be fully repaired now. The node keeps trying. */
   readonly unrepaired: readonly string[];
-  /** @deprecated The same as `unrepaired`. */
-  readonly unmended: readonly string[];
   /** Why the node could not run the repair. */
   readonly failure?: string;
 }

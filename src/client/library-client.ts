@@ -4,7 +4,7 @@ import { QdfsError } from "../core/base/errors.ts";
 import { refuseSealed } from "../core/register/sealed.ts";
 import type * as Admin from "./admin-types.ts";
 import type { Client as InternalClient } from "./client.ts";
-import { explanationRow, withOldNames } from "./old-names.ts";
+import { explanationRow } from "./explanation-row.ts";
 import type * as Files from "./types.ts";
 import { warnOfUnknown, withOptionWarnings } from "./unknown-options.ts";
 import type { UserManagement } from "./user-types.ts";
@@ -138,7 +138,7 @@ export class Client implements Files.FileClient {
 
   /** `eventual`: do not wait for the DataNodes' change logs. @throws QdfsError CLUSTER_UNREACHABLE */
   async status(options?: { readonly eventual?: boolean }): Promise<Admin.ClusterStatus> {
-    return withOldNames(await this.#client.status({ eventual: warnOfUnknown("status", options)?.eventual ?? false }));
+    return await this.#client.status({ eventual: warnOfUnknown("status", options)?.eventual ?? false });
   }
 
   /** Counts files and bytes under a prefix, as `qdfs du` does. @throws QdfsError CLUSTER_UNREACHABLE */
@@ -153,23 +153,22 @@ export class Client implements Files.FileClient {
 
   /** Collects facts about the cluster's health. Compares the replicas of at most `filesMax` files. Changes nothing. */
   async examine(filesMax: number): Promise<Admin.Examination> {
-    const observations = await this.#client.examine(filesMax);
-    return { ...observations, status: withOldNames(observations.status) };
+    return await this.#client.examine(filesMax);
   }
 
   /** The progress of a DataNode's scrub. `start` begins a new pass now. @throws QdfsError NOT_FOUND, CLUSTER_UNREACHABLE */
   async scrub(node: number, options?: { readonly start?: boolean }): Promise<Admin.NodeScrub> {
-    return withOldNames(await this.#client.scrub(node, warnOfUnknown("scrub", options)));
+    return await this.#client.scrub(node, warnOfUnknown("scrub", options));
   }
 
   /** Makes every replica of the file and of its chunks check its copy and repair it. */
   async repair(path: string): Promise<readonly Admin.NodeRepair[]> {
-    return withOldNames(await this.#client.repair(absolute(path)));
+    return await this.#client.repair(absolute(path));
   }
 
   /** Like `repair`, but for one node's copies of many files. */
   async repairAt(node: number, paths: readonly string[]): Promise<Admin.NodeRepair> {
-    return withOldNames(await this.#client.repairAt(node, paths.map(absolute)));
+    return await this.#client.repairAt(node, paths.map(absolute));
   }
 
   /** Drains or removes a DataNode, or cancels that. @throws QdfsError NOT_FOUND, WRONG_STATE, CLUSTER_UNREACHABLE */

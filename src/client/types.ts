@@ -25,9 +25,6 @@ export interface ConnectOptions {
  * A path is any text without NUL, of at most 1,100 bytes in UTF-8, and is stored exactly. A missing "/" at its beginning is
  * added. So `/a//b` is not `/a/b`, and two Unicode forms of a word are two names. Commands write such names as `exact:/a//b`.
  *
- * Owners, `setAttributes`, moves and `trash: false` raise the store level. While a server of 0.1.0 prevents that, they fail with
- * WRONG_STATE. Only `move` works then, but two racing moves can both leave a copy.
- *
  * Every method rejects with QdfsError: BAD_PATH and BAD_USAGE before anything is sent, CLUSTER_WAITING while the cluster has too
  * few DataNodes.
  */

@@ -1,11 +1,9 @@
-/** A program written against a release keeps working: nothing in released/ may disappear. Additions are free. */
+/** A program written against the last release keeps working: nothing in released/ may disappear. Additions are free. */
 import { beforeAll, expect, test } from "bun:test";
-import { resolve } from "node:path";
 import { canMount } from "../frontends/mount/harness.ts";
-import { builtBinary } from "../support/harness.ts";
 import { runInProcess } from "../support/in-process.ts";
 import { LONG } from "../support/long.ts";
-import { changed, KINDS, lostIn, released, type Surface } from "./surface.ts";
+import { KINDS, lostIn, released, type Surface } from "./surface.ts";
 import { survey } from "./survey.ts";
 
 let today: Surface;
@@ -14,15 +12,10 @@ const canBeSurveyed = (line: string) => canMount || !line.startsWith("mount /tre
 
 beforeAll(async () => {
   const help = async (...words: string[]) => (await runInProcess(["help", ...words], "/", {})).stdout;
-  today = await survey({ binary: builtBinary(), root: resolve(import.meta.dir, "../.."), help: LONG ? undefined : help });
+  today = await survey(LONG ? undefined : help);
 });
 
 test.each(KINDS)("every line of released/%s.txt still holds", (kind) => {
   expect(released(kind).length).toBeGreaterThan(20);
   expect(lostIn(today, kind).filter(canBeSurveyed)).toEqual([]);
-});
-
-test("changed.txt only excuses lines that were released and do not hold", () => {
-  const lost = KINDS.flatMap((kind) => released(kind).filter((line) => !today[kind].has(line)));
-  expect(changed().filter((line) => !lost.includes(line))).toEqual([]);
 });

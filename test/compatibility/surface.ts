@@ -1,6 +1,6 @@
 /**
- * A surface is what programs can rely on in one version of qdfs: lines of text, in several kinds. released/ has the lines of all
- * releases, a file for each kind. survey.ts finds those of a version.
+ * A surface is what programs can rely on in one version of qdfs: lines of text, in several kinds. released/ has the lines that
+ * are promised, a file for each kind. survey.ts finds those of the working tree.
  */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -44,15 +44,9 @@ export function released(kind: Kind): string[] {
   return linesOf(fileOf(kind));
 }
 
-/** Released lines that no longer hold, because another release has the opposite. */
-export function changed(): string[] {
-  return linesOf(join(import.meta.dir, "changed.txt"));
-}
-
-/** What releases have promised, and the surface lacks. */
+/** What is promised, and the surface lacks. */
 export function lostIn(surface: Surface, kind: Kind): string[] {
-  const excused = new Set(changed());
-  return released(kind).filter((line) => !surface[kind].has(line) && !excused.has(line));
+  return released(kind).filter((line) => !surface[kind].has(line));
 }
 
 /** Adds lines, and returns how many were new. The line of a field is left out if a longer one implies it. */

@@ -1,10 +1,11 @@
-/** Finds the surface of a version of qdfs by using it from outside, so that the same code works for every release. */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+/** Finds the surface of the working tree by using its executable and its library from outside. */
+import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import protobuf from "protobufjs";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
+import { ROOT } from "../../src/tools/repository.ts";
 import { runCommand } from "../../src/tools/run-command.ts";
-import { startCluster } from "../support/harness.ts";
+import { builtBinary, startCluster } from "../support/harness.ts";
 import { until } from "../support/patience.ts";
 import { S3Gateway } from "../support/s3-gateway.ts";
 import { emptySurface, fieldsOf, type Surface } from "./surface.ts";
@@ -12,33 +13,25 @@ import { removeChunks, Tour } from "./tour.ts";
 
 type Help = (...words: string[]) => Promise<string>;
 
-export interface Version {
-  readonly binary: string;
-  /** The directory that has its src and proto. */
-  readonly root: string;
-  /** A cheaper way to get the output of `qdfs help WORDS` than starting the executable for each page. */
-  readonly help?: Help;
-}
-
-export async function survey({ binary, root, help }: Version): Promise<Surface> {
+/** `help` is a cheaper way to get the output of `qdfs help WORDS` than starting the executable for each page. */
+export async function survey(help?: Help): Promise<Surface> {
+  const binary = builtBinary();
   const surface = emptySurface();
   await surveyHelp(surface, help ?? (async (...words) => (await runCommand(binary, ["help", ...words])).stdout.toString()));
-  const calls = surveyProto(surface, root);
+  const calls = surveyProto(surface);
   await using cluster = await startCluster({ binary });
   const tour = new Tour(surface, cluster);
   await tour.files();
   await tour.operation();
-  await surveyLibrary(surface, root, cluster);
+  await surveyLibrary(surface, cluster);
   await surveyServers(surface, cluster, calls);
-  if (surface.commands.has("s3")) await surveyGateway(surface, root, cluster, tour);
-  if (surface.commands.has("user")) await tour.users();
-  if (surface.flags.has("backup --to VALUE")) await tour.backups();
+  await surveyGateway(surface, cluster, tour);
+  await tour.users();
+  await tour.backups();
   await tour.tools();
   await tour.shrinking();
-  if (surface.commands.has("token")) {
-    await using secure = await startCluster({ binary, nodes: 1, quorum: "n=1,w=1,r=1", superFlags: ["--secure"] });
-    await new Tour(surface, secure).security();
-  }
+  await using secure = await startCluster({ binary, nodes: 1, quorum: "n=1,w=1,r=1", superFlags: ["--secure"] });
+  await new Tour(surface, secure).security();
   return surface;
 }
 
@@ -51,11 +44,10 @@ async function surveyHelp({ commands, flags, "exit-codes": exits }: Surface, hel
         for (const flag of names.split(",")) flags.add(`${owner} ${flag}${value === undefined ? "" : " VALUE"}`);
     };
     noteFlags(name, text);
-    // The help of older releases lists the flags of all subcommands under their group.
     for (const [, subcommand] of (/^Subcommands\n(.*?)\n\n/ms.exec(text)?.[1] ?? "").matchAll(/^ {2}(\S+)/gm)) {
       const own = await help(name, subcommand);
       commands.add(`${name} ${subcommand}`);
-      for (const owner of [name, `${name} ${subcommand}`]) noteFlags(owner, own);
+      noteFlags(`${name} ${subcommand}`, own);
     }
   }
   let exit = "";
@@ -66,9 +58,9 @@ async function surveyHelp({ commands, flags, "exit-codes": exits }: Surface, hel
 }
 
 /** Returns the paths of the calls that have one request and one answer. */
-function surveyProto({ proto }: Surface, root: string): string[] {
+function surveyProto({ proto }: Surface): string[] {
   const all = new protobuf.Root();
-  for (const file of new Bun.Glob("proto/**/*.proto").scanSync({ cwd: root, absolute: true }))
+  for (const file of new Bun.Glob("proto/**/*.proto").scanSync({ cwd: ROOT, absolute: true }))
     protobuf.parse(readFileSync(file, "utf8"), all, { keepCase: true });
   const calls: string[] = [];
   // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it has one branch for each kind of definition
@@ -111,12 +103,12 @@ function typesOf(file: string): string[] {
   ];
 }
 
-async function surveyLibrary({ library }: Surface, root: string, cluster: LocalCluster): Promise<void> {
-  const entry = ["library.ts", "client/library.ts", "client/connect.ts"].map((name) => join(root, "src", name)).find(existsSync);
+async function surveyLibrary({ library }: Surface, cluster: LocalCluster): Promise<void> {
+  const entry = join(ROOT, "src/library.ts");
   const exported = await import(entry);
   for (const name of Object.keys(exported)) library.add(`export ${name}`);
   for (const name of typesOf(entry)) library.add(`export type ${name}`);
-  for (const name of Object.getOwnPropertyNames(exported.Client?.prototype ?? {})) library.add(`Client.${name}`);
+  for (const name of Object.getOwnPropertyNames(exported.Client.prototype)) library.add(`Client.${name}`);
 
   const client = await exported.connect({ addresses: [cluster.address], cacheDir: null });
   /** A call that fails adds nothing, so its lines are missed. */
@@ -150,8 +142,6 @@ async function surveyLibrary({ library }: Surface, root: string, cluster: LocalC
     await call("head", "/library/a");
     await call("patch", "/library/a", [{ offset: 0, bytes }]);
     await call("watch", "/library/a", { after: "start" });
-    // The release that hid these from its types also hid the class.
-    if (exported.Client === undefined) return;
     note("map", client.map);
     await call("usage", "library", { reclaimable: true });
     await call("explain", "get", "/library/a");
@@ -212,7 +202,7 @@ async function surveyServers(surface: Surface, cluster: LocalCluster, calls: rea
 }
 
 /** S3 itself is Amazon's surface, which test/frontends/s3 covers. */
-async function surveyGateway(surface: Surface, root: string, cluster: LocalCluster, tour: Tour): Promise<void> {
+async function surveyGateway(surface: Surface, cluster: LocalCluster, tour: Tour): Promise<void> {
   using webhook = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => new Response() });
   await using gateway = await S3Gateway.start(cluster, {}, ["--webhook", `index=${webhook.url}`]);
   const { endpoint, accessKey, secretKey } = gateway.ready;
@@ -225,8 +215,7 @@ async function surveyGateway(surface: Surface, root: string, cluster: LocalClust
     await probe(surface, "s3", endpoint, `GET /${check}`);
   const scrape = () => probe(surface, "s3", endpoint, "GET /.metrics");
   // A scrape waits only one second for the first count of the buckets, which then continues in the background.
-  if (existsSync(join(root, "src/frontends/s3/bucket-metrics.ts")))
-    await until(async () => (await scrape()).includes("qdfs_buckets_omitted"), "the gateway has counted its buckets");
+  await until(async () => (await scrape()).includes("qdfs_buckets_omitted"), "the gateway has counted its buckets");
   noteMetrics(surface, "s3", await scrape());
-  if (surface.commands.has("mirror")) await tour.mirror(endpoint, env);
+  await tour.mirror(endpoint, env);
 }

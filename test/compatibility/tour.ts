@@ -1,6 +1,6 @@
 /**
  * Command lines whose exit codes and JSON fields are part of the surface. Each is its own name in released/, so add lines, and
- * change none. A command or flag that a release does not know adds nothing.
+ * change none. A line with a usage error adds nothing, so its entries are missed.
  */
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -60,7 +60,7 @@ export class Tour {
       status; nodes; top; events; quorum show; quorum set n=3,w=3,r=1 --dry-run; explain get /a; explain put /a
       backup ~/backup; restore-backup ~/backup --data ~/restored; scrub --show`);
     await this.#cluster.ok(["repair"]); // a put returns when two of three replicas have the file
-    for (const line of ["repair /big", "repair --node dn-2", "scrub --node dn-2 --wait", "scrub --node dn-2 --until-done"]) {
+    for (const line of ["repair /big", "repair --node dn-2", "scrub --node dn-2 --until-done"]) {
       removeChunks(this.#cluster);
       await this.run(line);
       await this.#cluster.ok(["repair", "/big"]);
@@ -122,8 +122,7 @@ export class Tour {
 
   /** Leaves the cluster without a quorum. */
   async shrinking(): Promise<void> {
-    if (this.#surface.commands.has("history"))
-      await until(async () => (await this.#cluster.rows(["history"])).length > 0, "the SuperNode has sampled the load");
+    await until(async () => (await this.#cluster.rows(["history"])).length > 0, "the SuperNode has sampled the load");
     await this.#all("history; quorum set n=2,w=2,r=1 --no-wait; drain dn-3 --dry-run; drain dn-3 --no-wait");
     await this.#cluster.node(2).stop("SIGTERM");
     await this.#cluster.waitFor(({ nodes }) => nodes.some(({ state }) => state === "down"));

@@ -72,7 +72,7 @@ async function dispatch(argv: readonly string[], flags: readonly string[]): Prom
   const verb = findVerb(name);
   if (verb === undefined) throw unknownCommand(name, VERBS, rest);
   const habitual = HABITUAL[name] ?? [];
-  const selection = await select(verb, withoutOldFlags(name, rest));
+  const selection = await select(verb, rest);
   if (flags.includes("--help") || (flags.includes("-h") && !habitual.includes("-h"))) return print(helpOf(verb, selection));
   const runnable = requireRunnable(verb, selection);
   const current = selection.rest;
@@ -147,13 +147,4 @@ async function parse(
 async function print(text: string): Promise<Exit> {
   await new Promise<void>((resolve) => process.stdout.write(`${text}\n`, () => resolve()));
   return Exit.DONE;
-}
-
-/**
- * Flags that a release had in another form are rewritten before the parser sees them, and no help lists them. `scrub --wait`
- * without a value means `--until-done`, and so does `storage --wait`. With a value, it is the flag that all clients have.
- */
-function withoutOldFlags(verb: string, words: readonly string[]): readonly string[] {
-  if (verb !== "scrub" && verb !== "storage") return words;
-  return words.map((word, index) => (word === "--wait" && (words[index + 1] ?? "-").startsWith("-") ? "--until-done" : word));
 }

@@ -2,7 +2,7 @@
 import { Cli, type Definition } from "clipanion";
 import { QdfsError } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
-import { arrange, beforeDashes, valueFlagsOf } from "./arguments.ts";
+import { arrange, valueFlagsOf } from "./arguments.ts";
 import { nearestOf } from "./nearest.ts";
 import { refuseEmpty, refuseGarbledFlags } from "./slips.ts";
 import type { CommandGroup, RunnableCommand, Verb } from "./verb.ts";
@@ -52,7 +52,7 @@ export async function select(verb: Verb, words: readonly string[]): Promise<Sele
   if (forUrl !== undefined) return { group, runnable: forUrl, word, rest: words };
   const runnable = group.subcommands.find((one) => lastWordOf(one) === (word === "list" ? "ls" : word));
   const rest = words.filter((_, at) => at !== index);
-  return { group, runnable, word, rest: withoutFlags(rest, runnable?.ignoredFlags ?? [], valueFlags) };
+  return { group, runnable, word, rest };
 }
 
 /** The selected command, or the group's default. @throws QdfsError BAD_USAGE, BAD_PATH */
@@ -73,16 +73,4 @@ export function requireRunnable(verb: Verb, { group, runnable, word }: Selection
         ? ((word.includes("/") ? group?.forPath : undefined) ?? help)
         : `did you mean \`${shellCommand`qdfs ${verb.name} ${near}`}\`?`,
   });
-}
-
-function withoutFlags(words: readonly string[], dropped: readonly string[], valueFlags: ReadonlySet<string>): readonly string[] {
-  const kept: string[] = [];
-  const end = beforeDashes(words).length;
-  for (let index = 0; index < end; index++) {
-    const word = words[index] ?? "";
-    const length = valueFlags.has(word) ? 2 : 1;
-    if (!dropped.includes(word.replace(/=.*/s, ""))) kept.push(...words.slice(index, Math.min(end, index + length)));
-    index += length - 1;
-  }
-  return [...kept, ...words.slice(end)];
 }

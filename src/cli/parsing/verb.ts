@@ -30,8 +30,6 @@ export interface Verb extends Described {
 /** A command that can be run. Its name is the complete path, as in `put` or `token create`. */
 export interface RunnableCommand extends Described {
   readonly command: CommandClass<CommandContext>;
-  /** Flags of other subcommands of the group that a release accepted here without effect. They are dropped before parsing. */
-  readonly ignoredFlags?: readonly string[];
 }
 
 /** Subcommands, and the help text that they share. See commands/access/cluster.ts for a short example. */

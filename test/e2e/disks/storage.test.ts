@@ -36,7 +36,7 @@ async function expectEveryByte(): Promise<void> {
 
 test.if(LONG)("4+2 halves the space of old data, and says so first", async () => {
   expect(space()).toBeGreaterThanOrEqual(2);
-  const { stderr } = await cluster.ok(["storage", "set", "4", "+", "2", "--drop-copies-after", "0", "--wait"]);
+  const { stderr } = await cluster.ok(["storage", "set", "4", "+", "2", "--drop-copies-after", "0", "--until-done"]);
   expect(stderr).toContain("4+2: large files take 1.5 times their size, and survive the loss of 2 disks");
   expect(stderr).toContain("weakens snapshots");
   expect(space()).toBe(1.5);
@@ -65,13 +65,13 @@ test.if(LONG)("two disks lose their shards, and every byte is read and rebuilt",
   for (const file of lost) rmSync(file);
   await expectEveryByte();
   await cluster.ok(["repair"]);
-  await cluster.ok(["storage", "--wait"]);
+  await cluster.ok(["storage", "--until-done"]);
   expect(filesOf(2, 5).sort()).toEqual(lost.sort());
   // The rebuilt shards are needed now.
   for (const file of filesOf(1, 3)) rmSync(file);
   await expectEveryByte();
   await cluster.ok(["repair"]);
-  await cluster.ok(["storage", "--wait"]);
+  await cluster.ok(["storage", "--until-done"]);
   expect(space()).toBe(1.5);
 });
 
@@ -80,7 +80,7 @@ test.if(LONG)("one more disk takes shards, and a drained one gives up all of its
   await cluster.ok(["drain", "dn-1"]);
   expect(filesOf(1).filter((file) => isShardName(basename(file)))).toEqual([]);
   await cluster.ok(["remove", "dn-1"]);
-  await cluster.ok(["storage", "--wait"]);
+  await cluster.ok(["storage", "--until-done"]);
   expect(filesOf(7)).toHaveLength(filesOf(2).length);
   expect(space()).toBe(1.5);
   await expectEveryByte();

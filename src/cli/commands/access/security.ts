@@ -121,13 +121,8 @@ export const SECURITY_COMMANDS: CommandGroup = {
   ],
   subcommands: [
     { name: "security secure", summary: "require a token from every client", command: SecuritySecureCommand },
-    {
-      name: "security mixed",
-      summary: "accept clients with or without a token",
-      command: SecurityMixedCommand,
-      ignoredFlags: ["--lock-out"],
-    },
-    { name: "security open", summary: "stop using tokens and TLS", command: SecurityOpenCommand, ignoredFlags: ["--lock-out"] },
+    { name: "security mixed", summary: "accept clients with or without a token", command: SecurityMixedCommand },
+    { name: "security open", summary: "stop using tokens and TLS", command: SecurityOpenCommand },
   ],
 };
 

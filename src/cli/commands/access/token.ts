@@ -125,8 +125,6 @@ class TokenRevokeCommand extends ClientCommand {
   }
 }
 
-const FLAGS_OF_CREATE = "--role --prefix --ttl --name --node --s3 --policies --signature-v2 --access-key --secret-key".split(" ");
-
 export const TOKEN_COMMANDS: CommandGroup = {
   details: `
     Users, services and new DataNodes authenticate to a secure cluster with tokens. An open cluster has none. S3 clients use
@@ -139,12 +137,11 @@ export const TOKEN_COMMANDS: CommandGroup = {
   ],
   subcommands: [
     { name: "token create", summary: "create a token", command: TokenCreateCommand },
-    { name: "token ls", summary: "list the tokens and S3 access keys", command: TokenLsCommand, ignoredFlags: FLAGS_OF_CREATE },
+    { name: "token ls", summary: "list the tokens and S3 access keys", command: TokenLsCommand },
     {
       name: "token revoke",
       summary: "revoke a token, or the keys of a DataNode",
       command: TokenRevokeCommand,
-      ignoredFlags: FLAGS_OF_CREATE,
     },
     { name: "token credential", summary: "derive a credential for gRPC clients", command: TokenCredentialCommand },
   ],

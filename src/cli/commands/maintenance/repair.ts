@@ -1,7 +1,6 @@
 import { Command, Option } from "clipanion";
 import { nodeUnreachable } from "../../../client/admin/maintenance.ts";
 import type { Client, NodeRepair } from "../../../client/connect.ts";
-import { withOldNames } from "../../../client/old-names.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { worseOf } from "../../../core/base/failure.ts";
 import { type NodeNumber, nodeName, type Path } from "../../../core/base/ids.ts";
@@ -88,7 +87,7 @@ export class RepairCommand extends ClientCommand {
       const { node, findings, failure } = repair;
       const state = stateOf(repair);
       const words = [`${node}: ${failure ?? STATE_LABELS[state]}`, ...findings.map((finding) => `  ${formatFinding(finding)}`)];
-      output.row(withOldNames({ path, node, state, findings, failure }), words.join("\n"));
+      output.row({ path, node, state, findings, failure }, words.join("\n"));
       worst = worseFor(worst, repair, client.map);
     }
     return worst;
@@ -108,8 +107,7 @@ export class RepairCommand extends ClientCommand {
           totals.found += repair.findings.length;
           totals.repaired += repair.findings.filter(({ repaired }) => repaired).length;
           totals.unrepaired += repair.unrepaired.length;
-          for (const finding of repair.findings)
-            output.row(withOldNames({ node, ...finding }), `${node}: ${formatFinding(finding)}`);
+          for (const finding of repair.findings) output.row({ node, ...finding }, `${node}: ${formatFinding(finding)}`);
           progress.advance(paths.length);
           worst = worseFor(worst, repair, client.map);
           if (repair.failure !== undefined) break;
@@ -119,7 +117,7 @@ export class RepairCommand extends ClientCommand {
       }
       const words = `${node}: ${formatFiles(totals.files)} compared; ${formatCount(totals.found)} bad, old or missing ${totals.found === 1 ? "copy" : "copies"}, ${formatCount(totals.repaired)} repaired`;
       const left = totals.unrepaired === 0 ? "" : `; ${formatFiles(totals.unrepaired)} could not be repaired yet`;
-      output.row(withOldNames({ node, ...totals }), words + left);
+      output.row({ node, ...totals }, words + left);
     }
     return worst;
   }
@@ -161,5 +159,5 @@ export function worseFor(worst: QdfsError | undefined, repair: NodeRepair, { nod
   const example = findings.find(({ repaired }) => !repaired);
   const words = example === undefined ? `its copies of ${unrepaired.join(", ")} are not repaired yet` : formatFinding(example);
   const why = nodes.some(({ number, full }) => full && nodeName(number) === node) ? "; its disk is full" : "";
-  return worseOf(worst, new QdfsError("CORRUPT", `${node}: ${words}${why}; it keeps trying`, withOldNames({ node, unrepaired })));
+  return worseOf(worst, new QdfsError("CORRUPT", `${node}: ${words}${why}; it keeps trying`, { node, unrepaired }));
 }

@@ -1,6 +1,5 @@
 import { Command, Option } from "clipanion";
 import type { Client, NodeScrub } from "../../../client/connect.ts";
-import { withOldNames } from "../../../client/old-names.ts";
 import { codeOf, Exit, QdfsError } from "../../../core/base/errors.ts";
 import { worseOf } from "../../../core/base/failure.ts";
 import type { NodeNumber } from "../../../core/base/ids.ts";
@@ -106,7 +105,8 @@ function unrepaired({ node, unrepaired: count, findings }: NodeScrub): QdfsError
   const example = findings.find(({ repaired }) => !repaired);
   const words = example === undefined ? "" : `, for example ${formatFinding(example)}`;
   return new QdfsError("CORRUPT", `${node}: ${formatCount(count)} bad or missing copies could not be repaired yet${words}`, {
-    ...withOldNames({ node, unrepaired: count }),
+    node,
+    unrepaired: count,
     // A finding in the database already ends with this step.
     ...(example?.what !== "database" && { hint: "`qdfs doctor` names the next step" }),
   });
@@ -114,7 +114,7 @@ function unrepaired({ node, unrepaired: count, findings }: NodeScrub): QdfsError
 
 function rowOf(scrub: NodeScrub): object {
   const { startedAtMs, finishedAtMs, ...fields } = scrub;
-  return { ...withOldNames(fields), startedAt: isoTime(startedAtMs), finishedAt: isoTime(finishedAtMs) };
+  return { ...fields, startedAt: isoTime(startedAtMs), finishedAt: isoTime(finishedAtMs) };
 }
 
 function formatScrub(scrub: NodeScrub): string {

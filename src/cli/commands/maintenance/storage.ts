@@ -103,8 +103,8 @@ class StorageSetCommand extends ClientCommand {
       This is the cheapest way to use a code, but ${SNAPSHOT_CAVEAT}.
       \`qdfs storage\` and the web console suggest direct shards for the code in force, until you give --no-direct-shards.
 
-      The DataNodes convert the files in the background, and the files stay readable and writable. --until-done (or --wait without
-      a value) returns when all files are converted, and the old copies and shards are deleted. That takes at least the time of
+      The DataNodes convert the files in the background, and the files stay readable and writable. --until-done
+      returns when all files are converted, and the old copies and shards are deleted. That takes at least the time of
       --drop-copies-after, and does not end while large files are being written. See docs/operations/erasure-coding.md.
     `,
     examples: [

@@ -1,6 +1,5 @@
 import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
-import { withOldNames } from "../../../client/old-names.ts";
 import { codeOf, Exit } from "../../../core/base/errors.ts";
 import { fitProse } from "../../../core/base/terminal.ts";
 import { oneLine } from "../../../core/base/text.ts";
@@ -90,7 +89,7 @@ export class DoctorCommand extends ClientCommand {
           clusterId,
           mapVersion,
           healthy,
-          findings: withOldNames(findings),
+          findings,
           nodes,
           hosts,
           files,

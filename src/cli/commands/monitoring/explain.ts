@@ -1,7 +1,7 @@
 import { Command, Option } from "clipanion";
 import type { ExplainedReplica, Explanation } from "../../../client/admin/explain.ts";
 import type { Client } from "../../../client/connect.ts";
-import { explanationRow } from "../../../client/old-names.ts";
+import { explanationRow } from "../../../client/explanation-row.ts";
 import { Exit } from "../../../core/base/errors.ts";
 import { parseFilePath, parseVersionedPath, typedName } from "../../../core/base/path.ts";
 import type { Column } from "../../../core/base/table.ts";

@@ -1,5 +1,4 @@
 import { Command } from "clipanion";
-import { withOldNames } from "../../../client/old-names.ts";
 import { Exit } from "../../../core/base/errors.ts";
 import { tableLines } from "../../../core/base/table.ts";
 import { formatRebalance, formatUnconfirmed, nodeColumns, nodeNews, nodeRow } from "../../../core/views/cluster.ts";
@@ -56,7 +55,7 @@ function momentOf({ nodes, rebalance }: StatusReply, isWatched: boolean, isJson:
   const [title, ...lines] = tableLines(all, nodeColumns(all), isWatched ? Number.POSITIVE_INFINITY : undefined);
   const rows = all.map((node, index) => ({
     key: node.id,
-    json: withOldNames(node),
+    json: node,
     words: lines.slice(index, index === all.length - 1 ? undefined : index + 1).join("\n"),
     news: nodeNews(node),
   }));

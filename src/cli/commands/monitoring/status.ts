@@ -1,5 +1,4 @@
 import { Command, Option } from "clipanion";
-import { withOldNames } from "../../../client/old-names.ts";
 import { Exit } from "../../../core/base/errors.ts";
 import { oneLine } from "../../../core/base/text.ts";
 import { formatFiles, formatSize } from "../../../core/base/units.ts";
@@ -176,7 +175,7 @@ function rowOf(map: ClusterMap, status: StatusReply, layout: Layout, mirrors?: r
   };
   return {
     key: clusterId,
-    json: withOldNames(fields),
+    json: fields,
     words: linesOf(map, status, layout, mirrors).join("\n"),
     news: [clusterNews(status), superNodeNews(status)],
   };
