@@ -62,11 +62,10 @@ export function putGuaranteeFor(count: number, { n, w }: Quorums): "linearizable
   return count < w ? "early-ack" : "linearizable";
 }
 
-/** @throws QdfsError BAD_USAGE: the server does not tell them */
 export async function quorumsOf(files: FileAccess): Promise<Quorums> {
   const quorums = isDirect(files) ? files.map.policy : await files.describeCluster?.();
   if (quorums !== undefined) return quorums;
-  throw new QdfsError("BAD_USAGE", "this server is too old to tell its quorums over gRPC; leave out --quorum or --grpc");
+  throw new QdfsError("BAD_REQUEST", "the server has not described its cluster");
 }
 
 function refusal(message: string): QdfsError {

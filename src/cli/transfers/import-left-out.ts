@@ -43,7 +43,7 @@ async function bucketsWithRecord(client: Client, { bucket, runtime }: OpenedSour
   if (found.length > 0) return found.map(({ name }) => name);
   const where = bucket === "" ? "this cluster" : `the bucket ${JSON.stringify(bucket)}`;
   const hint =
-    "a move by qdfs 0.3.0 and a bucket that stayed behind as a whole have no record, so it is unknown what was deleted since. " +
+    "without a record, as for a bucket that stayed behind as a whole, it is unknown what was deleted since. " +
     "Import into a new bucket (qdfs import URL/BUCKET /NEW-BUCKET), and copy what you need from there";
   throw new QdfsError("NOT_FOUND", `${where} has no record of objects that a move has left out`, { hint });
 }

@@ -32,7 +32,7 @@ function withoutKeep({ bucket, source, state, keepMs, hasVersions }: MirrorStatu
   if (keepMs !== undefined || state === "ended" || state === "cannot begin") return [];
   const limits = hasVersions ? "lifecycle rules" : "the number of versions, the expiry of the trash and lifecycle rules";
   const what = `the mirror of the bucket ${bucket} has no --keep, so ${limits} can drop what its source deletes or overwrites`;
-  const fix = shellCommand`qdfs mirror --keep 30d ${source} ${bucket}   # in a server: --mirror-keep 30d. It needs store level 3`;
+  const fix = shellCommand`qdfs mirror --keep 30d ${source} ${bucket}   # in a server: --mirror-keep 30d`;
   return [finding("mirror-without-keep", "note", what, { fix: [fix] })];
 }
 

@@ -50,9 +50,7 @@ export function formatWorkers(status: StatusReply): readonly string[] {
   const silent = status.nodes.filter(({ workers = [] }) => workers.length === 0).map(({ node }) => nodeName(node.number));
   return [
     ...(rows.length === 0 ? [] : tableLines(rows, COLUMNS)),
-    ...(silent.length === 0
-      ? []
-      : [`no workers reported by ${silent.join(", ")} (not up, an older release, or no SuperNode leads)`]),
+    ...(silent.length === 0 ? [] : [`no workers reported by ${silent.join(", ")} (not up, or no SuperNode leads)`]),
   ];
 }
 

@@ -7,7 +7,7 @@ import * as v from "valibot";
 import type { Client } from "../../client/client.ts";
 import { redactSecrets } from "../../core/base/redact.ts";
 import { BACKUP_RUNS } from "../../core/base/register-name.ts";
-import { type BackupFinding, RULES_UNKNOWN } from "../../core/cluster/health/backup-status.ts";
+import type { BackupFinding } from "../../core/cluster/health/backup-status.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { json, StoredValue } from "./stored-value.ts";
 
@@ -27,7 +27,7 @@ const Schedule = v.looseObject({
   seenAtMs: v.number(),
   /** This equals `seenAtMs` if a server with the schedule has stopped, and none has confirmed the schedule since. */
   stoppedAfterMs: v.optional(v.number()),
-  /** The value of `--backup-keep`, or null without that flag. Servers of 0.5.0 do not record it. */
+  /** The value of `--backup-keep`, or null without that flag. Old records lack it. */
   keepMs: v.nullish(v.number()),
 });
 
@@ -44,8 +44,6 @@ const TargetRecord = v.looseObject({
   successAtMs: v.optional(v.number()),
   problem: v.optional(v.string()),
   findings: Findings,
-  /** Findings that are stored apart, because servers of 0.6.0 raise an alert for any kind that they do not know. */
-  notes: Findings,
   /** The latest generation. The ID tells disks apart that take turns at one mount point. */
   newest: v.optional(v.looseObject({ backupId: v.string(), number: v.number(), excluded: v.optional(v.array(v.string())) })),
   pinned: v.optional(v.string()),
@@ -57,6 +55,14 @@ const TargetRecord = v.looseObject({
   attempt: v.optional(v.looseObject({ number: v.number(), atMs: v.number() })),
 });
 export type TargetRecord = v.InferOutput<typeof TargetRecord>;
+
+/** Old records have some of their findings in `notes`. */
+const StoredRecord = v.pipe(
+  v.looseObject({ ...TargetRecord.entries, notes: Findings }),
+  v.transform(
+    ({ notes, ...record }): TargetRecord => (notes ? { ...record, findings: [...(record.findings ?? []), ...notes] } : record),
+  ),
+);
 
 export interface BackupRun {
   /** The value of `--to`, as it was typed. */
@@ -83,7 +89,7 @@ export interface BackupRun {
 
 /** The record that was changed last comes first. */
 export function backupRuns(client: Client): StoredValue<TargetRecord[]> {
-  return new StoredValue(client, BACKUP_RUNS, json(v.array(TargetRecord), "the record of backups"));
+  return new StoredValue(client, BACKUP_RUNS, json(v.array(StoredRecord), "the record of backups"));
 }
 
 /** The name under which a target is recorded: an absolute path, or a URL without credentials. */
@@ -158,8 +164,7 @@ function findingsOf({ newest, findings = [], startedAtMs }: BackupRun, before: T
       kind: "backup-damaged",
       what: `the generations from number ${newest.number} on had vanished before the latest run`,
     });
-  const notes = all.filter(({ kind }) => kind === RULES_UNKNOWN);
-  return { findings: all.filter((found) => !notes.includes(found)), notes: notes.length > 0 ? notes : undefined };
+  return { findings: all };
 }
 
 /** The record of a target, which is empty if the target is new. @throws QdfsError as a read */

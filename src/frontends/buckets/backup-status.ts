@@ -40,7 +40,7 @@ export async function readBackups(client: Client, nowMs: number): Promise<readon
 export function backupStatuses(records: readonly TargetRecord[], nowMs: number): readonly BackupStatus[] {
   const lastStartMs = Math.max(...records.map(({ schedule }) => schedule?.startedAtMs ?? 0).filter((atMs) => atMs <= nowMs));
   const all = records.map((record, index) => {
-    const { target, ranAtMs = 0, heldBack, successAtMs, schedule, findings = [], notes = [], problem, pinned } = record;
+    const { target, ranAtMs = 0, heldBack, successAtMs, schedule, findings = [], problem, pinned } = record;
     // A server that was restarted with another target no longer confirms its former schedule.
     const isScheduled = schedule !== undefined && schedule.seenAtMs >= lastStartMs && hasRecentSchedule(record, nowMs);
     const cron = record.cron && nowMs - record.cron.seenAtMs < UNUSED_MS ? record.cron.expression : undefined;
@@ -57,7 +57,7 @@ export function backupStatuses(records: readonly TargetRecord[], nowMs: number):
       heldBack,
       excluded: record.newest?.excluded,
       problem: problem ?? (ageMs < -CLOCK_SKEW_MS_MAX ? "its time is in the future, so a clock is or was wrong" : null),
-      findings: [...findings, ...notes],
+      findings,
       pinned: pinned ?? null,
     };
     // A target that has never worked was probably mistyped, if another one was used after it.

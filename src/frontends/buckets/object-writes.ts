@@ -182,7 +182,7 @@ export function bindingSettings(rules: WriteRules, settings: BucketSettings): Bu
 
 /**
  * Handles the failed read of a bucket's settings. If the token covers only a part of the bucket, returns the rules that bind all
- * writers. Returns undefined if the token may not write there, or the DataNodes are too old to tell it.
+ * writers. Returns undefined if the token may not write there.
  */
 export async function rulesForFolderToken(
   client: Client,

@@ -31,7 +31,7 @@ beforeAll(async () => {
 
 afterAll(() => s3[Symbol.asyncDispose]());
 
-const fromMinio = (name: string) => createForMinio({ client: s3.client, buckets, by: "" }, name, (text) => said.push(text));
+const fromMinio = (name: string) => createForMinio({ buckets, by: "" }, name, (text) => said.push(text));
 const read = async (path: string) => (await s3.send("GET", path)).text;
 const deletionOf = (key: string) => `<Delete><Object><Key>${key}</Key></Object></Delete>`;
 

@@ -47,8 +47,8 @@ export class BackupCommand extends ClientCommand {
       --adopt pins the old store's last generation if a part of it was never restored, even with --accept. --expire deletes the
       old generations without making a backup, which frees space on a full target. Its --keep applies only once.
 
-      --keep-monthly also keeps the last generation of each of that many months. Releases before 0.9.0 then refuse to expire the
-      backup. --exclude leaves out the files of a bucket, but still saves its settings. The backup remembers both, until a run has
+      --keep-monthly also keeps the last generation of each of that many months.
+      --exclude leaves out the files of a bucket, but still saves its settings. The backup remembers both, until a run has
       --keep-monthly 0 or --unexclude. With --expire, --keep-monthly applies only once.
 
       --list, --verify and --expire need no cluster. If --verify finds damage, it exits with 9, and the next run saves that

@@ -31,8 +31,7 @@ export class ImportCommand extends WriteCommand {
 
       By default, versions get the time of the import and new IDs, and the bucket is private. --preserve takes a list of what
       else to keep:
-      * times: the times of versions. Lifecycle rules then count from these times, so they may delete objects at once. The
-        servers can no longer be downgraded to a release before 0.3.0.
+      * times: the times of versions. Lifecycle rules then count from these times, so they may delete objects at once.
       * ids: the old version IDs. They still work in requests, although listings show new IDs.
       * policy: the bucket's policy, which may make the bucket public.
       * quota: MinIO's quota.

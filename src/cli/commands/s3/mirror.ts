@@ -42,9 +42,6 @@ class MirrorRunCommand extends ClientCommand {
       Objects that are deleted or overwritten at the source stay in the copy for the duration of --keep, and \`qdfs restore -r
       --at\` brings them back. The duration is stored with the bucket, so later runs need not repeat the flag. If the copy runs
       out of space, the mirror stops copying until there is room.
-
-      After a mirror has begun, the servers of this cluster cannot be downgraded to a release before 0.4.0. With --keep 0, they
-      can still be downgraded to 0.3.0.
     `,
     examples: [
       ["Keep a copy of one bucket", "$0 mirror run https://home.example:9000/photos"],

@@ -13,6 +13,7 @@ import { storedVersions } from "../../buckets/versions.ts";
 import { Windows } from "../../buckets/windows.ts";
 import { BOUNDS, weigh } from "../import/copy-bucket.ts";
 import { ancestorsOf, refuseLoop } from "./ancestry.ts";
+import type { BeginOptions } from "./begin.ts";
 import { isUnmarked, markAsTarget } from "./begin.ts";
 import { ForeignChanges, type TargetChanges } from "./foreign-changes.ts";
 import { applyKeep, type KeepOptions } from "./keep.ts";
@@ -33,7 +34,9 @@ import {
   type UpdateOptions,
 } from "./target.ts";
 
-export interface FollowOptions extends KeepOptions {
+export interface FollowOptions extends KeepOptions, Pick<BeginOptions, "beginsAgain"> {
+  /** Tells the operator what happens. `isTrouble`: it needs attention. */
+  readonly say: (text: string, isTrouble?: boolean) => void;
   /** The interval of full passes, if the source has no change feed. */
   readonly everyMs: number;
   /** The share of the objects, from 0 to 1, that one pass may delete or set back. */
@@ -243,7 +246,7 @@ export class Follower {
     else throw new Stop(`the source is now the cluster ${now.clusterId}, and was ${before.clusterId}`);
     if (isAccepted || identity === undefined) this.#lease.note({ restoreId });
     else if (known !== undefined && (restoreId ?? known) !== known) throw new Stop("the source was restored from a snapshot");
-    // After an upgrade from release 0.3.0, a restore may lie in this gap or long before. #confirmSource decides.
+    // An old state lacks the ID, so a restore may lie in this gap or long before. #confirmSource decides.
     else if (known === undefined && (!isGap || restoreId === NEVER_RESTORED)) this.#lease.note({ restoreId });
   }
 

@@ -43,9 +43,9 @@ export interface Changes {
   readonly identity: Identity;
   readonly mirror?: SourceMirror | undefined;
   readonly hasVersions: boolean;
-  /** Releases before 0.7.0 do not report this setting. */
+  /** A source with an old qdfs does not report this setting. */
   readonly dropsLeadingSlashes?: boolean | undefined;
-  /** Changes whenever the cluster is restored from a snapshot. Release 0.3.0 does not report it. */
+  /** Changes whenever the cluster is restored from a snapshot. A source with an old qdfs does not report it. */
   readonly restoreId?: string | undefined;
   readonly position: string;
   readonly isGap: boolean;

@@ -21,8 +21,6 @@ import { NOT_RESTORED, type Unrestored } from "./unrestored.ts";
 export const UNCONFIRMED_RESTORE = "the store was started from an older copy of its directory after it";
 const GONE_BACK = "the whole store has gone back to an earlier state, as after a start from a copy or a snapshot";
 const NOT_COMPARED = "the next one has a damaged list, so a loss of files could not be ruled out";
-const FIRST_MONTHLY =
-  "this backup now keeps monthly generations, so releases before 0.9.0 refuse to expire it, and report a damaged generation 0. They can still restore it. --keep-monthly 0 undoes this";
 
 export interface RetentionRequest extends ExclusionRequest {
   /** The target as it was typed, which is how a schedule names it. */
@@ -98,7 +96,6 @@ export class RetentionPolicy {
     const keepMonthly = options.keepMonthly ?? stored.keepMonthly;
     if (typeof keepMonthly === "number" && typeof stored.keepMonthly === "number" && keepMonthly < stored.keepMonthly)
       warn(`this run lowers the number of monthly generations from ${stored.keepMonthly} to ${keepMonthly}`);
-    if (keepMonthly && !stored.keepMonthly) warn(FIRST_MONTHLY);
     const retention = { ...stored, keepMs, keepMonthly, exempt, excluded };
     // In this order, an interruption never leaves monthly generations without their guard.
     if (keepMonthly) await writeExpiryGuard(backup);

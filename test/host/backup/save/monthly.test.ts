@@ -58,7 +58,7 @@ async function threeMonths() {
 test("monthly generations are remembered, survive --accept, raise no alarm, and end with --keep-monthly 0", async () => {
   const { site, saveOn } = await threeMonths();
   expect(await saveOn("2026-04-08")).toMatchObject({ findings: [], heldBack: null, generation: { pins: [] } });
-  expect(site.warnings).toEqual([expect.stringContaining("releases before 0.9.0 refuse to expire it")]);
+  expect(site.warnings).toEqual([]);
   const expire = (keepMonthly?) => expireOnly(site.backup, new BackupLock(site.target, NO_TIMERS), 0, keepMonthly);
   await expire();
   expect(await site.numbers()).toEqual([1, 2, 4, 5, 6, 7, 8, 9, 10]);
