@@ -112,6 +112,8 @@ export interface LockOptions extends ChangeOptions {
 }
 
 export interface DiscardOptions extends LockOptions {
+  /** The caller withdraws a version that it has just written itself. An editor may discard nothing else. */
+  readonly takesBack?: boolean;
   /** Fail with ACCESS_DENIED if the bucket keeps its past. This is for callers who cannot read or move its window. */
   readonly sparesWindow?: boolean;
 }

@@ -375,16 +375,21 @@ export interface NodeStore {
    */
   continueOpening?(): boolean;
   /**
-   * Makes `close` overwrite what deleted rows have left in the database file. The result is false if the store cannot do that,
-   * so that only a rewrite removes it. A store in memory has no file.
+   * Announces a purge. Call the result once, when the purge has ended. `wipeStep` then overwrites what deleted rows have left in
+   * the database's files, as it does after a restart in between. A store in memory has no files.
    */
-  wipeAtClose?(): boolean;
+  wipeAfter?(): () => void;
+  /** Does a short step of that work. Call it only between commits. */
+  wipeStep?(): Promise<WipeProgress>;
   /** Work for idle moments, such as a checkpoint of a long log. */
   maintain(): void;
   /** Whether `maintain` is in the middle of checking or rebuilding a damaged database, or of adding checksums. */
   readonly hasWorkLeft?: boolean;
   close(): void;
 }
+
+/** "waiting": the disk is full, the database is damaged, or another program is copying it. */
+export type WipeProgress = "advanced" | "waiting" | "done";
 
 /** The files that hold chunks, next to the database. A shard is stored like a chunk, under its own name. */
 export interface ChunkFiles {

@@ -69,7 +69,7 @@ export class StartupGate implements SessionHandler, LamportCounter, DiskWitness 
    */
   #purge(request: PurgeRequest, caller: Caller): Promise<PurgeReply> {
     const { prefix: path, step, dryRun } = request;
-    const denied = caller.grant && validatePathAccess(caller.grant, path);
+    const denied = caller.grant && validatePathAccess(caller.grant, step === PurgeStep.OLD_NAMES ? "/" : path);
     const isAudited = denied !== undefined || (!dryRun && step !== PurgeStep.BEGIN && !this.served().isPurging(request));
     return withAuditEvent(caller, isAudited ? { what: "purge", path } : undefined, async () => {
       if (denied !== undefined) throw new QdfsError("ACCESS_DENIED", denied);

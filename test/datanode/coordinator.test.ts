@@ -23,7 +23,7 @@ const numbersIn = ({ current, history }: Head): number[] => [current, ...history
 /** Three replicas that hold versions 1 and 2 of PATH, and the coordinator of dn-1. */
 async function startCluster(shape = {}) {
   using assembled = spyOn(Coordinator.prototype, "onRestored");
-  const { cluster, client, until } = await collectingCluster({ n: 3, w: 2, r: 2, ...shape });
+  const { cluster, client, until, skip } = await collectingCluster({ n: 3, w: 2, r: 2, ...shape });
   const coordinator: Coordinator = assembled.mock.contexts[0];
   let stamp = 1_000;
   const mutate = (change: Partial<Mutate>) => {
@@ -39,6 +39,7 @@ async function startCluster(shape = {}) {
     cluster,
     client,
     until,
+    skip,
     coordinator,
     first,
     second,
@@ -165,6 +166,20 @@ test.each([
   expect(await codeFrom(until(coordinator.keeps(PATH, await readHead())))).toBe(code);
   expect(await codeFrom(mutate({ discard: { version: 2, random: second.operation.random, sparesWindow: true } }))).toBe(code);
   expect(numbersIn(await readHead())).toEqual(numbers);
+});
+
+test("an editor takes back only its own versions, and only for a short time", async () => {
+  const { skip, mutate, put, readHead } = await startCluster();
+  const putBy = async (by: string, content = SMALL) => {
+    await put({ put: { version: { ...testVersion(0, content), by }, content } });
+    const { version, operation } = (await readHead()).current;
+    const discard = { version, random: operation.random, takesBack: true, editor: "job" };
+    return async () => (await mutate({ discard })).outcome.refusal;
+  };
+  const [old, empty] = [await putBy("job"), await putBy("job", new Uint8Array(0))];
+  skip(11 * 60_000);
+  const [foreign, fresh] = [await putBy("anna"), await putBy("job")];
+  expect([await old(), await foreign(), await empty(), await fresh()]).toEqual(["ACCESS_DENIED", "ACCESS_DENIED", "", ""]);
 });
 
 test("the settings of a bucket that is being deleted delete nothing", async () => {

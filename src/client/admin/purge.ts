@@ -41,8 +41,6 @@ export interface PurgeOutcome extends PurgeCounts {
   readonly absent: readonly { readonly node: string; readonly why: string }[];
   /** Why some tombstones wait, and why some files could not be purged. */
   readonly causes: readonly string[];
-  /** Present if DataNodes keep purged content in unused parts of their databases, until `qdfs compact` rewrites those. */
-  readonly needsCompact?: readonly string[];
   /** Partitions that no pass found at rest. Some of their files may have been missed. */
   readonly movingPartitions: number;
 }
@@ -112,6 +110,8 @@ async function purgeOnce(
   const replies = new Map<NodeNumber, PurgeReply>();
   const absent = new Map<NodeNumber, string>();
   for (const step of steps) {
+    const needsOldNames = scope.prefix !== "/" && replies.values().some(({ mayHaveOldNames }) => mayHaveOldNames);
+    if (step === PurgeStep.OLD_NAMES && !needsOldNames) continue;
     const request = { ...scope, id, step, absent: [...absent.keys()] };
     const working = new Set(nodes.filter((node) => !absent.has(node)));
     const { promise: allDone, resolve } = withResolver();
@@ -130,12 +130,10 @@ async function purgeOnce(
     await Promise.all([...working].map(follow));
   }
   const all = [...replies.values()];
-  const needsCompact = scope.dryRun ? [] : nodes.filter((node) => replies.has(node) && !replies.get(node)?.wipesAtStop);
   return {
     ...sumOf(all),
     skipped: [...new Set(all.flatMap(({ skipped }) => skipped))].sort(),
     ...(all.some(({ hasMoreSkipped }) => hasMoreSkipped) && { hasMoreSkipped: true }),
-    ...(needsCompact.length > 0 && { needsCompact: needsCompact.map((node) => nodeName(node)) }),
     absent: [...absent].map(([node, why]) => ({ node: nodeName(node), why })),
     causes: [...new Set(all.flatMap(({ causes }) => causes))],
   };

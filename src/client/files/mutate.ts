@@ -453,6 +453,8 @@ function refusalError({ path, precondition, change }: Mutation, { refusal, versi
     case "WRONG_STATE":
       return change.lease || change.fence?.length ? leaseGone(path) : notArrived(path);
     case "ACCESS_DENIED":
+      if (change.discard?.takesBack)
+        return new QdfsError(refusal, `an editor may discard only what it has just written to ${path}`, { path });
       return new QdfsError(refusal, `the bucket of ${path} keeps its past (--keep), and this token cannot move its window`, {
         path,
         hint: "delete the version with a token for the whole bucket",

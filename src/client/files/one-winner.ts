@@ -23,7 +23,7 @@ const TRIES_MAX = 12;
 /** The part of a client that this file uses. */
 export interface Registers {
   head(path: Path): Promise<Version | undefined>;
-  removeVersion(path: Path, version: VersionId): Promise<unknown>;
+  removeVersion(path: Path, version: VersionId, options: { readonly takesBack: true }): Promise<unknown>;
 }
 
 type Pausing = Pick<Runtime, "random" | "timers">;
@@ -86,7 +86,7 @@ export async function hasRival(registers: Registers, name: Path): Promise<boolea
 
 /** Discards exactly this version, so that nothing of it stays in the trash or in a bucket with versioning. */
 export async function takeBack(registers: Registers, name: Path, { version, operation }: Version): Promise<void> {
-  await unlessRaceLost(registers.removeVersion(name, { version, random: operation.random }));
+  await unlessRaceLost(registers.removeVersion(name, { version, random: operation.random }, { takesBack: true }));
 }
 
 export function pauseForRival({ random, timers }: Pausing, tries: number): Promise<void> {

@@ -68,20 +68,23 @@ export class S3Secrets {
     const today = `${dayAt(wallMs)} ${dayAt(systemMs)}`;
     if (this.#known?.accounts === accounts && this.#known.today === today) return this.#known.keys;
     const days = [...new Set([wallMs, systemMs].flatMap(daysAround))];
-    const keys = accounts.flatMap(({ name, s3, role, prefixes, policies = false, untilMs, expired, signatureV2 }) => {
-      const secretKey = s3 ? this.open(s3) : undefined;
-      if (!s3 || secretKey === undefined) return []; // somebody has changed the secret, so nobody can use it
-      return {
-        accessKey: s3.accessKey,
-        owner: name,
-        role,
-        prefixes,
-        policies,
-        untilMs: validUntilMs({ untilMs, expired }),
-        secretKey: signatureV2 ? secretKey : "",
-        days: days.map((day) => ({ day, key: dayKeyOf(secretKey, day) })),
-      };
-    });
+    const keys = accounts.flatMap(
+      ({ name, s3, role, prefixes, policies = false, untilMs, expired, signatureV2, objectsOnly }) => {
+        const secretKey = s3 ? this.open(s3) : undefined;
+        if (!s3 || secretKey === undefined) return []; // somebody has changed the secret, so nobody can use it
+        return {
+          accessKey: s3.accessKey,
+          owner: name,
+          role,
+          prefixes,
+          policies,
+          objectsOnly,
+          untilMs: validUntilMs({ untilMs, expired }),
+          secretKey: signatureV2 ? secretKey : "",
+          days: days.map((day) => ({ day, key: dayKeyOf(secretKey, day) })),
+        };
+      },
+    );
     this.#known = { accounts, today, keys };
     return keys;
   }

@@ -26,7 +26,7 @@ import { fitsTicket, isShardName } from "../wire/stripe.ts";
 
 export const READERS = ["reader", "editor", "writer", "admin", "gateway", "datanode", "supernode"] as const;
 export const WRITERS = ["writer", "admin"] as const;
-/** The roles that may change files. Only WRITERS may also change settings. */
+/** The roles that may change files. Only WRITERS may also change settings, and delete versions permanently. */
 export const EDITORS = ["editor", ...WRITERS] as const;
 export const ADMINS = ["admin"] as const;
 const SERVERS = ["datanode", "supernode"] as const;
@@ -139,6 +139,7 @@ export function refusalOf(kind: RequestKind, request: RequestBody, { grant }: Ca
     validateRole(kind, REQUESTS[kind], grant) ??
     outside(request, grant) ??
     settingsRefusal(request, grant) ??
+    discardRefusal(request, grant) ??
     policyRefusal(request, grant) ??
     usersRefusal(request);
   if (why === undefined) return undefined;
@@ -241,6 +242,14 @@ function outside(
 function settingsRefusal({ mutate }: RequestBody, grant: Grant): string | undefined {
   if (grant.role !== "editor" || !mutate || fileOf(mutate.path).startsWith("/")) return undefined;
   return validateRole("change settings", WRITERS, grant);
+}
+
+/** What an editor deletes goes to the trash. The file's home checks what it takes back (register/mutations.ts). */
+function discardRefusal({ mutate }: RequestBody, grant: Grant): string | undefined {
+  if (grant.role !== "editor" || !mutate) return undefined;
+  const { discard, remove } = mutate;
+  const isPermanent = discard ? !discard.takesBack : remove?.noTrash && !remove.moved;
+  return isPermanent ? validateRole("delete permanently", WRITERS, grant) : undefined;
 }
 
 /**

@@ -228,11 +228,21 @@ function changedHeaders({ headers }: Version, changed: Version["headers"]): Vers
   return Object.fromEntries(Object.entries({ ...headers, ...changed }).filter(([, value]) => value !== ""));
 }
 
-function checkDiscard({ base, terms, lookups }: Context, { version, random, bypass = false }: Discard): ErrorCode | undefined {
+/** How long an editor may take back what it has written. Clients do so at once, unless the cluster is unavailable. */
+const TAKE_BACK_MS = 10 * 60_000;
+
+/** A mount stores a temporary file empty when it is created, which may be hours before its content is complete. */
+function mayTakeBack(editor: string, { by, writtenAtMs, sizeBytes, tombstone }: Version, nowMs: number): boolean {
+  return by === editor && (nowMs - writtenAtMs <= TAKE_BACK_MS || (sizeBytes === 0 && !tombstone));
+}
+
+function checkDiscard({ base, terms, lookups }: Context, discard: Discard): ErrorCode | undefined {
+  const { version, random, bypass = false, editor } = discard;
   const kept = version > 0 ? keptVersion(base, version) : undefined;
   if (kept === undefined && !isArchived(base, version)) return "NOT_FOUND";
   const found = kept ?? lookups.archived;
   if (found !== undefined && found.operation.random !== random) return "VERSION_DIFFERS";
+  if (found !== undefined && editor && !mayTakeBack(editor, found, terms.nowMs)) return "ACCESS_DENIED";
   if (found !== undefined && isLocked(found.headers, lockTimeMs(terms, found), bypass)) return "NOT_ALLOWED";
   if (found !== undefined && lookups.spared !== undefined && isCovered(lookups.spared, found)) return "ACCESS_DENIED";
   // The limit on ranges never keeps an owner from undoing the latest change, which may be a deletion.

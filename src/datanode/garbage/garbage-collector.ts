@@ -74,6 +74,7 @@ export class GarbageCollector {
     this.strays.worker.start();
     this.#lifecycle.worker.start();
     this.#trashIndex.worker.start();
+    this.purges.start();
   }
 
   /** Call this when a client sends a chunk. */

@@ -159,6 +159,11 @@ export class Replica {
     this.#trimmer.found(path, head, held);
   }
 
+  /** The files that may keep bytes of dropped versions, until `chosen` is called for them. */
+  untrimmed(): readonly Path[] {
+    return this.#trimmer.waiting;
+  }
+
   /** The file's accepted value as of the last commit, and whether it is known to be chosen. */
   accepted(path: Path): AcceptedValue {
     return this.#executor.accepted(path);

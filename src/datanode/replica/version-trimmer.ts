@@ -42,6 +42,11 @@ export class VersionTrimmer {
     if (kept !== undefined && !held.every((operationId) => kept.includes(operationId))) this.#trimmable.add(path);
   }
 
+  /** The files that keep bytes until their value is known to be chosen. */
+  get waiting(): readonly Path[] {
+    return [...this.#waiting];
+  }
+
   /** Queues these deletions again, because their commit has failed. */
   again(trims: readonly Trim[]): void {
     for (const { path } of trims) this.#trimmable.add(path);

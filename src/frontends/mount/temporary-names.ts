@@ -36,7 +36,7 @@ export async function discardTemporary(client: Client, path: Path, moved: Versio
   const isMarkerNeeded = before === undefined ? kept.length === VERSIONS_MAX : !before.tombstone;
   try {
     for (const { version, operation } of marker === undefined || isMarkerNeeded ? own : [...own, marker])
-      await client.removeVersion(path, { version, random: operation.random });
+      await client.removeVersion(path, { version, random: operation.random }, { takesBack: true });
   } catch (error) {
     if (codeOf(error) !== "NOT_ALLOWED") throw error;
   }

@@ -136,6 +136,8 @@ export function storeOf(disk: Disk, proc: SimProcess): NodeStore {
     reusableBytes: () => store.reusableBytes(),
     needsRewrite: () => store.needsRewrite(),
     shrink: () => disk.store.shrink(),
+    wipeAfter: () => store.wipeAfter?.() ?? (() => {}),
+    wipeStep: () => store.wipeStep?.() ?? Promise.resolve("done"),
     maintain: () => {
       if (!proc.over) store.maintain();
     },

@@ -1,80 +1,192 @@
-/** After a purge, closing a DataNode's database overwrites what deleted rows have left in it. */
-import { expect, mock, test } from "bun:test";
-import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs";
+/** After a purge, a DataNode's database overwrites what deleted rows have left in its files, while it stays in use. */
+import { describe, expect, mock, test } from "bun:test";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
-import { SqliteNodeStore } from "../../../src/adapters/storage/datanode/node-store.ts";
+import { DATABASE_OPTIONS, SqliteNodeStore } from "../../../src/adapters/storage/datanode/node-store.ts";
 import { KEY_BYTES, SealingKey } from "../../../src/adapters/storage/files/sealing-key.ts";
-import { inspectDatabase, LARGE_PAGE_BYTES } from "../../../src/adapters/storage/sqlite/sqlite.ts";
-import { wipeDatabase } from "../../../src/adapters/storage/sqlite/wipe.ts";
+import { pageDecoder, pageEncoder } from "../../../src/adapters/storage/pages/pages.ts";
+import { WipePass } from "../../../src/adapters/storage/pages/unused-bytes.ts";
+import { Database, inspectDatabase, LARGE_PAGE_BYTES } from "../../../src/adapters/storage/sqlite/sqlite.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { acceptOf, writes } from "../conformance/node-writes.ts";
 
 const temporary = temporaryDirs();
+const KEY = new SealingKey(Buffer.alloc(KEY_BYTES, 7));
+const FRAME_BYTES = 24 + LARGE_PAGE_BYTES;
 const open = (path: string, options = {}) => SqliteNodeStore.open(path, "disk-1", options);
 
-function marksIn(path: string): readonly string[] {
-  return [...new Set([...readFileSync(path, "latin1").matchAll(/<(\/f\d+)>/g)].map(([, name]) => name))].sort();
+/** A copy of the files as a kill would leave them. Another process makes it, because closing a file releases SQLite's locks. */
+function killed(path: string): string {
+  const copy = temporary();
+  expect(Bun.spawnSync(["cp", "-r", `${dirname(path)}/.`, copy]).exitCode).toBe(0);
+  return join(copy, "node.db");
+}
+
+/** The files whose content is in any page of the database or its log. */
+function marksIn(path: string, key?: SealingKey): readonly string[] {
+  const [decode, marks] = [pageDecoder(key), new Set<string>()];
+  const search = (number: number, page: Buffer): void => {
+    for (const [, name = ""] of decode(number, page)
+      .toString("latin1")
+      .matchAll(/<(\/f\d+) end>/g))
+      marks.add(name);
+  };
+  const [file, log] = [readFileSync(path), existsSync(`${path}-wal`) ? readFileSync(`${path}-wal`) : Buffer.alloc(0)];
+  for (let at = 0; at < file.length; at += LARGE_PAGE_BYTES)
+    search(at / LARGE_PAGE_BYTES + 1, file.subarray(at, at + LARGE_PAGE_BYTES));
+  for (let at = 32; at + FRAME_BYTES <= log.length; at += FRAME_BYTES)
+    search(log.readUInt32BE(at), log.subarray(at + 24, at + FRAME_BYTES));
+  return [...marks].sort();
 }
 
 /** Adds and deletes files in turns, so that SQLite moves rows and reuses pages. The store stays open. */
-async function churn(sizeBytesMax: number) {
+async function churn(
+  sizeBytesMax: number,
+  { key, count = 100, shrinks = true }: { key?: SealingKey; count?: number; shrinks?: boolean } = {},
+) {
   const [path, random] = [join(temporary(), "node.db"), seededRandom(sizeBytesMax)];
-  const [store, kept] = [open(path), new Map<string, Buffer>()];
-  for (let round = 0; round < 4; round++) {
-    const added = Array.from({ length: 100 }, (_, at) => `/f${100 * round + at}`);
-    for (const name of added) kept.set(name, Buffer.alloc(20 + Math.floor(random.unit() * sizeBytesMax), `<${name}>`));
+  Database.open(path, { ...DATABASE_OPTIONS, key, shrinks }).close();
+  const clock = { nowMs: 0 };
+  const [store, kept] = [open(path, { key, nowMs: () => clock.nowMs }), new Map<string, Buffer>()];
+  let next = 0;
+  const change = async (addedCount: number, droppedShare: number): Promise<void> => {
+    const added = Array.from({ length: addedCount }, () => `/f${next++}`);
+    for (const name of added) kept.set(name, Buffer.alloc(20 + Math.floor(random.unit() * sizeBytesMax), `<${name} end>`));
     await store.commit(writes({ accepts: added.map((name) => acceptOf(name, 1, { content: kept.get(name) })) }));
-    const dropped = [...kept.keys()].filter(() => random.unit() < 0.4);
+    const dropped = [...kept.keys()].filter(() => random.unit() < droppedShare);
     for (const name of dropped) kept.delete(name);
     await store.commit(writes({ dropped }));
-  }
-  return { path, store, kept };
+  };
+  for (let round = 0; round < 4; round++) await change(count, 0.4);
+  return { path, store, kept, change, clock };
 }
 
-test.each([500, 4_000, 40_000, 255_000])(
-  "only the files that exist stay, and are whole (up to %d bytes)",
-  async (sizeBytesMax) => {
-    const { path, store, kept } = await churn(sizeBytesMax);
-    store.close();
-    expect(marksIn(path).length).toBeGreaterThan(kept.size);
-    const purged = open(path);
-    expect(purged.wipeAtClose()).toBe(true);
-    purged.close();
-    expect(marksIn(path)).toEqual([...kept.keys()].sort());
-    expect([existsSync(`${path}-wal`), existsSync(`${path}-purged`)]).toEqual([false, false]);
-    inspectDatabase(path, true);
-    const reopened = open(path);
-    for (const [name, content] of kept) expect(content.equals(reopened.content(name, "op-1"))).toBe(true);
-    reopened.close();
-  },
-);
+async function wipe(store: SqliteNodeStore, betweenSteps?: () => Promise<void>): Promise<void> {
+  for (let progress = await store.wipeStep(); progress !== "done"; progress = await store.wipeStep()) {
+    expect(progress).toBe("advanced");
+    await betweenSteps?.();
+  }
+}
 
-test("after a crash, the next regular stop wipes the database", async () => {
-  const { path, store, kept } = await churn(4_000);
-  store.wipeAtClose();
-  const crashed = join(temporary(), "node.db");
-  cpSync(dirname(path), dirname(crashed), { recursive: true });
+function expectWhole(path: string, kept: ReadonlyMap<string, Buffer>, key?: SealingKey): void {
+  const store = open(path, { key });
+  for (const [name, content] of kept) expect(content.equals(store.content(name, "op-1") ?? Buffer.alloc(0))).toBe(true);
   store.close();
-  open(crashed).close();
-  expect(marksIn(crashed)).toEqual([...kept.keys()].sort());
+  inspectDatabase(path, true, key);
+}
+
+describe.each([
+  ["a database", {}],
+  ["an encrypted database", { key: KEY }],
+  ["a database that cannot shrink", { shrinks: false }],
+])("%s", (_, options: { key?: SealingKey; shrinks?: boolean }) => {
+  test.each([
+    [500, 1_000],
+    [4_000, 100],
+    [60_000, 40],
+  ])("keeps only the files that exist, while others come and go (up to %d bytes)", async (sizeBytesMax, count) => {
+    const { path, store, kept, change, clock } = await churn(sizeBytesMax, { ...options, count });
+    const existing = new Set(kept.keys());
+    const purgedIn = (file: string) =>
+      marksIn(file, options.key).filter((name) => Number(name.slice(2)) < 4 * count && !existing.has(name));
+    expect(purgedIn(killed(path))).not.toEqual([]);
+    store.wipeAfter()();
+    store.fileCopyLapse(); // notices the copy above, which postpones the wipe for some seconds
+    clock.nowMs += 10_000;
+    await wipe(store, () => change(2, 0.005));
+    const copy = killed(path);
+    store.close();
+    expect(purgedIn(copy)).toEqual([]);
+    expect(existsSync(`${copy}-purged`)).toBe(false);
+    expectWhole(copy, kept, options.key);
+  });
 });
 
-test("a database whose list of free pages names a page in use is not changed", async () => {
+test("a wipe continues after a kill, even if the purge had not ended", async () => {
+  const { path, store, kept } = await churn(4_000);
+  store.wipeAfter();
+  expect(await store.wipeStep()).toBe("done");
+  const copy = killed(path);
+  store.close();
+  const restarted = open(copy);
+  await wipe(restarted);
+  expect(marksIn(killed(copy))).toEqual([...kept.keys()].sort());
+  restarted.close();
+});
+
+test.if(process.platform === "linux")("a wipe waits while another program reads the database", async () => {
+  const { path, store, clock } = await churn(500);
+  store.wipeAfter()();
+  killed(path);
+  expect(await store.wipeStep()).toBe("waiting");
+  clock.nowMs += 10_000;
+  await wipe(store);
+  store.close();
+});
+
+test("an encrypted page that a power loss tears is restored from the log", async () => {
+  const { path, store, kept } = await churn(4_000, { key: KEY });
+  store.close();
+  const database = Database.open(path, { ...DATABASE_OPTIONS, key: KEY });
+  database.settleLog();
+  const [[root] = [0]] = database.prepare<[number]>("SELECT rootpage FROM sqlite_schema WHERE name = 'accepted'").rows();
+  const page = pageEncoder(KEY)(root, pageDecoder(KEY)(root, database.readPage(root)));
+  let copy = "";
+  database.copyGuard.during = (write) => {
+    copy ||= killed(path);
+    write();
+  };
+  await database.replacePages(new Map([[root, page]]), { isAtomic: true });
+  database.close();
+  const torn = readFileSync(copy);
+  page.copy(torn, (root - 1) * LARGE_PAGE_BYTES, 0, 4096);
+  writeFileSync(copy, torn);
+  expectWhole(copy, kept, KEY);
+  expectWhole(path, kept, KEY);
+});
+
+test("the shortest steps advance, and reach every leaf", async () => {
+  const { path, store, kept } = await churn(4_000);
+  store.close();
+  const database = Database.open(path, DATABASE_OPTIONS);
+  database.settleLog();
+  const trees = database.prepare<[string, number]>("SELECT name, rootpage FROM sqlite_schema WHERE rootpage > 0").rows();
+  const pass = new WipePass(database, undefined);
+  let steps = 0;
+  for (let isDone = false; !isDone; steps++) {
+    const step = pass.advance(
+      trees.map(([name, root]) => ({ name, root })),
+      0,
+    );
+    await database.replacePages(step.changed, { isAtomic: false });
+    isDone = step.isDone;
+  }
+  database.close();
+  expect([steps > 20, pass.hasMetDamage]).toEqual([true, false]);
+  expect(marksIn(path)).toEqual([...kept.keys()].sort());
+});
+
+test("a page in use is not changed if the list of free pages names it", async () => {
   const { path, store } = await churn(40_000);
   store.close();
   const bytes = readFileSync(path);
-  const firstLeaf = (bytes.readUInt32BE(32) - 1) * LARGE_PAGE_BYTES + 8;
-  bytes.writeUInt32BE(3, firstLeaf);
+  const inUse = bytes.findIndex(
+    (byte, at) =>
+      at % LARGE_PAGE_BYTES === 0 &&
+      byte === 13 &&
+      bytes[at + 4] > 2 &&
+      at > 30 * LARGE_PAGE_BYTES &&
+      bytes[LARGE_PAGE_BYTES + 5 * (at / LARGE_PAGE_BYTES - 2)] === 5,
+  );
+  bytes.writeUInt32BE(inUse / LARGE_PAGE_BYTES + 1, (bytes.readUInt32BE(32) - 1) * LARGE_PAGE_BYTES + 8);
   writeFileSync(path, bytes);
-  expect(() => wipeDatabase(path)).toThrow("damaged");
-  expect(readFileSync(path).equals(bytes)).toBe(true);
-});
-
-test("an encrypted database says that it needs a rewrite instead", () => {
   const log = { warn: mock() };
-  const store = open(join(temporary(), "node.db"), { key: new SealingKey(Buffer.alloc(KEY_BYTES, 7)), log });
-  expect(store.wipeAtClose()).toBe(false);
-  store.close();
-  expect(log.warn).not.toHaveBeenCalled();
+  const damaged = open(path, { log });
+  damaged.wipeAfter()();
+  await wipe(damaged);
+  damaged.close();
+  const cells = (file: Buffer) => file.subarray(inUse + bytes.readUInt16BE(inUse + 5), inUse + LARGE_PAGE_BYTES).subarray(0, 100);
+  expect(cells(readFileSync(path))).toEqual(cells(bytes));
+  expect(log.warn).toHaveBeenCalledTimes(1);
 });

@@ -67,6 +67,20 @@ describe("a session", () => {
     expect(callsOf("editor")).toEqual(callsOf("writer").filter((call) => call !== "requireEncryption"));
   });
 
+  test("lets editors delete nothing permanently, except to take back a write or to end a move", () => {
+    const { mutate } = removal("/a");
+    const discard = { version: 1, random: "" };
+    const changes = [
+      { remove: null, discard },
+      { remove: { ...mutate.remove, noTrash: true } },
+      { remove: null, discard: { ...discard, takesBack: true } },
+      { remove: { ...mutate.remove, noTrash: true, moved: {} } },
+    ];
+    const refusals = (role: AccessRole) => changes.map((change) => refusal({ mutate: { ...mutate, ...change } }, caller(role)));
+    expect(refusals("editor")).toEqual(["ACCESS_DENIED", "ACCESS_DENIED", undefined, undefined]);
+    expect(refusals("writer")).toEqual([undefined, undefined, undefined, undefined]);
+  });
+
   test("lets gateways remember what webhooks know, and write nothing else", () => {
     expect(whoMay(removal("webhook primary"))).toEqual(["writer", "admin", "gateway"]);
     const gateway = caller("gateway", ["/photos"]);

@@ -190,6 +190,25 @@ test("a request with the same ID does not continue a purge that has another scop
   expect(await versions("/f")).toEqual([[2, 1]]);
 });
 
+test("emptying the trash of a directory takes the old names of its deleted files, and nothing else outside it", async () => {
+  const { client, until, put, putAndDelete, versions } = await collectingCluster();
+  for (const name of ["deleted", "live", "elsewhere"]) await until(put(`/in/${name}`));
+  await until(putAndDelete("/in/trash"));
+  for (const [from, to] of [
+    ["/in/deleted", "/via"],
+    ["/via", "/d/deleted"],
+    ["/in/live", "/d/live"],
+    ["/in/elsewhere", "/e"],
+  ])
+    await until(client.move(from, to));
+  for (const path of ["/d/deleted", "/e"]) await until(client.remove(path));
+  const moved = { trashFiles: 1, movedBytes: 2 * SMALL.length };
+  expect(await until(client.purge("/d", { trash: true, dryRun: true }))).toMatchObject(moved);
+  expect(await until(client.purge("/d", { trash: true }))).toMatchObject(moved);
+  expect(await versions("/in/deleted", "/via")).toEqual([[2], [2]]);
+  expect(await versions("/in/live", "/in/elsewhere", "/in/trash", "/e")).toEqual(Array(4).fill([2, 1]));
+});
+
 test("a purge stops when its client has gone", async () => {
   const { cluster, until, putAndDelete, versions } = await collectingCluster();
   await until(putAndDelete("/f"));

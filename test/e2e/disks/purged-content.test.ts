@@ -1,11 +1,11 @@
-/** After `qdfs purge` and a regular stop, no file of a server holds the content of purged small objects. */
+/** After `qdfs purge`, no file of a running server holds the content of purged small objects. */
 import { expect, test } from "bun:test";
-import { randomBytes } from "node:crypto";
-import { writeFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { forEachConcurrently } from "../../../src/core/base/concurrency/parallel.ts";
 import { MIB } from "../../../src/core/limits.ts";
 import { LONG } from "../../support/long.ts";
+import { until } from "../../support/patience.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { filesWithSecret, SECRET, TestStore } from "../../support/test-store.ts";
@@ -22,41 +22,34 @@ async function fill(store: TestStore, count: number): Promise<void> {
   });
 }
 
+/** A search opens the databases, and so postpones their wipe. Each one therefore waits until the wipes have ended. */
+async function untilWiped(top: string): Promise<void> {
+  await until(() => readdirSync(top, { recursive: true }).every((name) => !`${name}`.endsWith("node.db-purged")));
+}
+
 for (const disks of LONG ? [1, 3] : [1])
   test(`purged objects and versions leave the files of ${disks} disks`, async () => {
     const top = temporary();
     const directories = Array.from({ length: disks }, (_, at) => join(top, `d${at + 1}`));
     const store = await TestStore.at(temporary(), directories);
-    {
-      await using server = store.start();
-      await server.ready;
-      await fill(store, 90);
-      expect(filesWithSecret([top])).not.toEqual([]);
-      expect(JSON.parse(await store.ok("purge", "/data", "--json"))).not.toHaveProperty("needsCompact");
-    }
+    await using server = store.start();
+    await server.ready;
+    await fill(store, 90);
+    expect(filesWithSecret([top])).not.toEqual([]);
+    await store.ok("purge", "/data");
+    await untilWiped(top);
     expect(filesWithSecret([top])).toEqual([]);
   });
 
 test.if(LONG)("that works on a full disk, too", () =>
   onSmallDisk(400 * MIB, async (disk) => {
     const store = await TestStore.at(temporary(), [join(disk.path, "data")]);
-    {
-      await using server = store.start();
-      await server.ready;
-      await fill(store, 900);
-      disk.fill();
-      await store.ok("purge", "/data");
-    }
+    await using server = store.start();
+    await server.ready;
+    await fill(store, 900);
+    disk.fill();
+    await store.ok("purge", "/data");
+    await untilWiped(disk.path);
     expect(filesWithSecret(store.directories)).toEqual([]);
   }),
 );
-
-test.if(LONG)("the purge names a DataNode that needs `qdfs compact` instead", async () => {
-  const keyFile = join(temporary(), "key");
-  writeFileSync(keyFile, randomBytes(32));
-  const store = await TestStore.at(temporary(), [temporary()]);
-  await using server = store.start({ flags: ["--encrypt", "--key-file", keyFile] });
-  await server.ready;
-  await fill(store, 3);
-  expect(JSON.parse(await store.ok("purge", "/data", "--json")).needsCompact).toEqual(["dn-1"]);
-});

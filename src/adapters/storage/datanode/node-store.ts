@@ -1,7 +1,6 @@
 /** A DataNode's registers, change log, inline bytes and chunk index in SQLite. node-schema.ts defines the format. */
 
-import { existsSync, statSync } from "node:fs";
-import { assert, codeOf, isOperatingFailure, messageOf } from "../../../core/base/errors.ts";
+import { assert, codeOf } from "../../../core/base/errors.ts";
 import type { ChunkId, Path } from "../../../core/base/ids.ts";
 import type { Histogram } from "../../../core/base/metrics/histogram.ts";
 import { xxHash32 } from "../../../core/base/xxhash.ts";
@@ -20,6 +19,7 @@ import type {
   StoredRegister,
   StoredRow,
   StripeRow,
+  WipeProgress,
 } from "../../../core/datanode-ports.ts";
 import { DAMAGED_HEAD, isKnownDamage } from "../../../core/datanode-ports.ts";
 import { FREE_BYTES_MIN, MIB } from "../../../core/limits.ts";
@@ -30,7 +30,6 @@ import type { Ballot } from "../../../core/wire/generated/messages.ts";
 import { type OwnedChunk, rowName } from "../../../core/wire/owned-chunk.ts";
 import type { ShardName } from "../../../core/wire/stripe.ts";
 import { highestSequence } from "../commit-rules.ts";
-import { fileFailure } from "../files/file-failure.ts";
 import { SLOW_FLUSH_MS } from "../files/group-flush.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { type Walk, walkToKey, walkToRow } from "../sqlite/btree-walk.ts";
@@ -38,13 +37,13 @@ import { LOW_DISK } from "../sqlite/copy-guard.ts";
 import { PagePrefetcher } from "../sqlite/page-prefetcher.ts";
 import { type RewriteSizes, removeUnfinishedRewrite, rewriteDatabase } from "../sqlite/rewrite.ts";
 import { Database, type DatabaseOptions, LARGE_PAGE_BYTES } from "../sqlite/sqlite.ts";
-import { isWipeNoted, noteWipe, WIPE_BYTES_MAX, wipeDatabase } from "../sqlite/wipe.ts";
 import { storedCount } from "../stored-values.ts";
 import { ChosenMarks } from "./chosen-marks.ts";
 import { ChunkIndex } from "./chunk-index.ts";
 import { ChunkCounter, type ChunkTotals, isFullyCounted, UNCOUNTED, withGrowth } from "./chunk-totals.ts";
 import { DatabaseCare } from "./database-care.ts";
 import type { Steps } from "./database-check.ts";
+import { DatabaseWipe } from "./database-wipe.ts";
 import { GarbageTables } from "./garbage-tables.ts";
 import { HintTable } from "./hint-table.ts";
 import { KnownDamage } from "./known-damage.ts";
@@ -132,7 +131,7 @@ export class SqliteNodeStore implements NodeStore {
   #hasUnsavedTotals = false;
   readonly #marks: ChosenMarks;
   readonly #changes: LoggedChanges;
-  /** A checkpoint that is not on stable storage yet. */
+  /** A checkpoint, or a step of a wipe, that is not on stable storage yet. */
   #checkpointing: Promise<void> | undefined;
   /** The length of the write-ahead log at which the next checkpoint is due. */
   #checkpointBytes = CHECKPOINT_BYTES_MAX;
@@ -145,10 +144,7 @@ export class SqliteNodeStore implements NodeStore {
   #maintainedSequence = 0;
   #hasCommitted = false;
   #isClosed = false;
-  readonly #isEncrypted: boolean;
-  /** Whether something was purged since the unused bytes of the file were last overwritten. */
-  #isWipeDue: boolean;
-  readonly #log: Log | undefined;
+  readonly #wipe: DatabaseWipe;
 
   /**
    * Opens or creates the database of the disk `diskId`.
@@ -180,9 +176,7 @@ export class SqliteNodeStore implements NodeStore {
     // The prefetcher cannot parse encrypted pages, and needs system calls of Linux.
     if (key !== undefined || process.platform !== "linux") this.#prefetcher.stop();
     this.#diskId = diskId;
-    this.#isEncrypted = key !== undefined;
-    this.#isWipeDue = isWipeNoted(database.path);
-    this.#log = log;
+    this.#wipe = new DatabaseWipe(database, key, log);
     this.#sql = nodeStatements(database);
     this.#stripes = new StripeTables(database);
     this.#chunks = new ChunkIndex(this.#sql, this.#stripes);
@@ -382,6 +376,7 @@ export class SqliteNodeStore implements NodeStore {
       this.#index.transaction(() => {
         if (saving) this.#sql.putMeta.run("chosen", this.#marks.text());
         commit.write();
+        if (this.#wipe.isPurging && this.#damage.isEmpty) this.#index.deleteTrimmed(); // a crash would bring them back
       }, logBytes);
     } catch (error) {
       if (codeOf(error) !== "STORAGE_FULL") throw error;
@@ -683,6 +678,10 @@ export class SqliteNodeStore implements NodeStore {
     // If the disk would stay full, the last pages are of more use here, where small files can still be stored in them.
     if (freeBytes + reusableBytes < FREE_BYTES_MIN && reusableBytes <= SLACK_BYTES / 2) return false;
     if (isLow) this.#database.copyGuard.giveUp(LOW_DISK);
+    return this.#shrinkStep();
+  }
+
+  #shrinkStep(): boolean {
     if (this.#database.copyGuard.postpones()) return false;
     this.#database.expectCheckpoint();
     if (!this.#tryWrite(() => this.#database.withReserve(() => this.#database.shrinkStep()))) return false;
@@ -701,7 +700,6 @@ export class SqliteNodeStore implements NodeStore {
     this.#maintainedSequence = this.sequence;
     if (this.#committing !== undefined || this.#checkpointing !== undefined) return; // commits do this themselves
     this.#tryWrite(() => this.#care.maintain(this.#hasRoom));
-    if (this.#isWipeDue && isIdle) this.#deleteTrimmed(); // a crash would bring the rows of purged versions back
     this.#tryWrite(() => this.#sums.save());
     this.#tryWrite(() => this.#damage.save());
     this.#damage.attempt("tables", () => {
@@ -724,7 +722,7 @@ export class SqliteNodeStore implements NodeStore {
     this.#isClosed = true;
     this.#prefetcher.stop();
     try {
-      this.#deleteTrimmed(this.#isWipeDue);
+      this.#deleteTrimmed();
       if (this.#marks.unsaved) this.#tryWrite(() => this.#saveMarks()); // losing the marks only costs time
       this.#tryWrite(() => this.#sums.save());
       this.#tryWrite(() => this.#damage.save());
@@ -732,31 +730,37 @@ export class SqliteNodeStore implements NodeStore {
     } finally {
       this.#database.close();
     }
-    if (this.#isWipeDue) this.#wipe();
   }
 
-  wipeAtClose(): boolean {
-    if (this.#isEncrypted || this.#database.usedBytes() + this.reusableBytes() > WIPE_BYTES_MAX) return false;
-    this.#isWipeDue = true;
-    noteWipe(this.#database.path);
-    return true;
+  wipeAfter(): () => void {
+    return this.#wipe.announce();
   }
 
-  /** A failure does not make the stop fail. The next stop tries again. */
-  #wipe(): void {
-    const { path } = this.#database;
-    let why: string | undefined;
-    try {
-      if (existsSync(`${path}-wal`)) why = "its log could not be applied";
-      else if (this.#isEncrypted || statSync(path).size > WIPE_BYTES_MAX) why = "it is encrypted, or too large";
-      else if (this.#index.hasTrimmed) why = "the deletion of some records could not be stored";
-      else wipeDatabase(path);
-    } catch (error) {
-      if (!isOperatingFailure(fileFailure(error, path))) throw error;
-      why = messageOf(error);
+  async wipeStep(): Promise<WipeProgress> {
+    assert(this.#committing === undefined, "the database is only wiped between commits");
+    if (this.#wipe.state === "done") return "done";
+    if (this.#checkpointing !== undefined) return await this.#checkpointing.then(() => "advanced");
+    // A salvage may need the old copies of damaged rows.
+    if (!this.#damage.isEmpty || this.#database.copyGuard.postpones()) return "waiting";
+    if (this.#wipe.state === "due") {
+      this.#deleteTrimmed(true);
+      if (this.#index.hasTrimmed) return "waiting";
+      // The pages that are returned to the disk need not be overwritten.
+      if (!this.needsRewrite() && this.reusableBytes() > SLACK_BYTES && this.#shrinkStep()) return "advanced";
+      this.#wipe.begin();
     }
-    if (why !== undefined)
-      this.#log?.warn("purged content may still be in the database. To remove it, run `qdfs compact`", { path, why });
+    let progress: WipeProgress = "advanced";
+    this.#checkpointing = this.#wipe
+      .step(this.sequence)
+      .catch((error: unknown) => {
+        if (codeOf(error) !== "STORAGE_FULL" && !this.#isClosed) throw error;
+        progress = "waiting";
+      })
+      .then(() => {
+        this.#checkpointing = undefined;
+      });
+    await this.#checkpointing;
+    return progress;
   }
 
   #saveMetaSums(): void {

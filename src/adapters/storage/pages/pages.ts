@@ -5,7 +5,7 @@ import type { SealingKey } from "../files/sealing-key.ts";
 import { CIPHER_RESERVED_BYTES } from "../sqlite/driver.ts";
 import { type LogFrames, NO_FRAMES, readLogFrames } from "../sqlite/log-frames.ts";
 import { LARGE_PAGE_BYTES, SMALL_PAGE_BYTES } from "../sqlite/sqlite.ts";
-import { decryptPage } from "./page-cipher.ts";
+import { decryptPage, encryptPage } from "./page-cipher.ts";
 
 export interface Pages {
   readonly count: number;
@@ -22,6 +22,13 @@ export function pageDecoder(key: SealingKey | undefined): (number: number, page:
   if (key === undefined) return (_, page) => page;
   const secret = Buffer.from(key.derived("database"));
   return (number, page) => (decryptPage(secret, number, page) ? page : page.fill(0)).subarray(0, -CIPHER_RESERVED_BYTES);
+}
+
+/** The reverse of `pageDecoder`, for any page but the first. */
+export function pageEncoder(key: SealingKey | undefined): (number: number, usable: Buffer) => Buffer {
+  if (key === undefined) return (_, page) => page;
+  const secret = Buffer.from(key.derived("database"));
+  return (number, usable) => encryptPage(secret, number, usable);
 }
 
 /** The page size in the header, or `usualBytes` if that is damaged. */

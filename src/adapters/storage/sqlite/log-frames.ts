@@ -3,10 +3,12 @@
  * so drops all later transactions. This reader goes on, because a frame can be verified with the checksum stored in the one
  * before it.
  */
+import { randomBytes } from "node:crypto";
 import type { ByteSource } from "../files/failing-file.ts";
 
 const [HEADER_BYTES, FRAME_HEADER_BYTES] = [32, 24];
 const PAGE_SIZE_OFFSET = 8;
+const [MAGIC, FORMAT] = [0x377f0682, 3_007_000];
 
 export interface LogFrames {
   /** The offset of the newest committed copy of each page. */
@@ -20,7 +22,7 @@ export interface LogFrames {
 export const NO_FRAMES: LogFrames = { offsets: new Map(), pageCount: 0, isDamaged: false };
 
 /** All platforms of qdfs are little-endian, and so are their checksums. */
-function hasChecksum(before: Buffer, parts: readonly Buffer[], stored: Buffer): boolean {
+function checksumOf(before: Buffer, parts: readonly Buffer[]): Buffer {
   let [a, b] = [before.readInt32BE(0), before.readInt32BE(4)];
   for (const part of parts) {
     for (let at = 0; at < part.length; at += 8) {
@@ -28,7 +30,29 @@ function hasChecksum(before: Buffer, parts: readonly Buffer[], stored: Buffer): 
       b = (b + part.readInt32LE(at + 4) + a) | 0;
     }
   }
-  return a === stored.readInt32BE(0) && b === stored.readInt32BE(4);
+  return bigEndian(a, b);
+}
+
+function hasChecksum(before: Buffer, parts: readonly Buffer[], stored: Buffer): boolean {
+  return checksumOf(before, parts).equals(stored);
+}
+
+function bigEndian(...words: readonly number[]): Buffer {
+  return Buffer.from(Uint32Array.from(words).buffer).swap32();
+}
+
+/** A whole log with one transaction, which writes these pages of a database that has `pageCount` pages. */
+export function logWith(pages: ReadonlyMap<number, Buffer>, pageBytes: number, pageCount: number): Buffer {
+  const salt = randomBytes(8);
+  const header = Buffer.concat([bigEndian(MAGIC, FORMAT, pageBytes, 0), salt]);
+  let checksum = checksumOf(Buffer.alloc(8), [header]);
+  const parts = [header, checksum];
+  for (const [at, [number, page]] of [...pages].entries()) {
+    const start = bigEndian(number, at === pages.size - 1 ? pageCount : 0);
+    checksum = checksumOf(checksum, [start, page]);
+    parts.push(start, salt, checksum, page);
+  }
+  return Buffer.concat(parts);
 }
 
 interface Frame {

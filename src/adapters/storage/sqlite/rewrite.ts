@@ -28,7 +28,6 @@ import { copyEncrypted } from "./driver.ts";
 import { noteMissingLog } from "./missing-log.ts";
 import { withReadOnly } from "./read-only.ts";
 import { Database, type DatabaseOptions, inspectDatabase, storageFailure } from "./sqlite.ts";
-import { forgetWipe } from "./wipe.ts";
 
 export interface RewriteSizes {
   readonly beforeBytes: number;
@@ -100,7 +99,6 @@ function replaceWithCopy(path: string, options: DatabaseOptions, fill: (copy: st
     requireClaim(dirname(path), 0);
     renameSync(copy, path);
     syncDirectoryNow(dirname(path));
-    forgetWipe(path); // the copy has no deleted rows
   } catch (error) {
     removeUnfinishedRewrite(path);
     throw error;

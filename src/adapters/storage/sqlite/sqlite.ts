@@ -6,7 +6,7 @@
  * needs no lock system calls per statement and no shared-memory file.
  */
 
-import { closeSync, fdatasync, fdatasyncSync, fstatSync, readSync, renameSync } from "node:fs";
+import { closeSync, fdatasync, fdatasyncSync, fstatSync, readSync, renameSync, writeSync } from "node:fs";
 import { dirname } from "node:path";
 import { type DetailsOf, detailsOf } from "../../../core/base/error-details.ts";
 import { assert, codeOf, type ErrorCode, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
@@ -26,6 +26,7 @@ import type { SealingKey } from "../files/sealing-key.ts";
 import { type Volume, volumeOf } from "../files/volume.ts";
 import { CopyGuard, LOW_DISK, logFileBytes } from "./copy-guard.ts";
 import { type Connection, type DriverStatement, openConnection } from "./driver.ts";
+import { logWith } from "./log-frames.ts";
 import { hasMismatchedLog, type LogStamp, readStamp, writeStamp } from "./log-stamp.ts";
 import { OpenMark, unmarkOpen } from "./open-mark.ts";
 import { type PageFile, pageFileOf } from "./page-prefetcher.ts";
@@ -178,6 +179,8 @@ export class Database {
   #logBytes = 0;
   #log: number | undefined;
   #file: number | undefined;
+  /** The descriptors through which `replacePages` writes. They stay open, as the two above. */
+  #writable: Partial<Record<"" | "-wal", number>> = {};
   /** True while the pages copied by a checkpoint may not be on stable storage yet. */
   #unflushed = false;
   readonly copyGuard: CopyGuard;
@@ -428,6 +431,7 @@ export class Database {
    */
   settleLog(volume: Volume["kind"] = volumeOf(this.path).kind): void {
     this.#expectLog(volume !== "local");
+    this.#loggedAtMs ??= this.#nowMs(); // an earlier process may have left transactions
     try {
       if (this.#stamp.serial === 0) this.#endsWithStamp = false; // the database gets its first stamp
       this.#checkpointNow("TRUNCATE");
@@ -585,6 +589,88 @@ export class Database {
     });
   }
 
+  /** With ON, SQLite zeroes all that it deletes. With FAST, it does so only in the pages that it writes anyway. */
+  setSecureDelete(mode: "ON" | "FAST"): void {
+    this.reading(() => this.#driver.pragma(`secure_delete = ${mode}`));
+  }
+
+  /** Makes a `checkpoint`, unless the database file has all transactions. They need not be durable yet. */
+  async applyLog(): Promise<void> {
+    if (this.#loggedAtMs === undefined && this.#endsWithStamp) return;
+    this.syncNow();
+    await this.withReserve(() => this.checkpoint());
+  }
+
+  /** Truncates the log, which keeps its old pages after a checkpoint. Call it after `applyLog`. */
+  async emptyLog(): Promise<void> {
+    this.#requireApplied();
+    if (logFileBytes(this.path) === 0) return;
+    this.#guard?.aroundCheckpoint();
+    this.reading(() => this.#driver.pragma("wal_checkpoint(TRUNCATE)"));
+    this.#guard?.log.noteWrite();
+    await this.#flush(this.#openLog());
+  }
+
+  #requireApplied(): void {
+    this.#requireOpen();
+    assert(this.#loggedAtMs === undefined, "no transaction has run since the checkpoint");
+  }
+
+  /** A page as it is stored in the database file. It has only zeros if it is outside the file. */
+  readPage(number: number): Buffer {
+    const page = Buffer.alloc(this.pageBytes);
+    try {
+      if (number > 0) readSync(this.#openFile(), page, 0, page.length, (number - 1) * page.length);
+    } catch (error) {
+      throw fileFailure(error, this.path);
+    }
+    return page;
+  }
+
+  /**
+   * Stores pages that differ from the present ones only in bytes that SQLite does not use. Call it after `applyLog`, and run no
+   * transaction until the promise has resolved. With `isAtomic`, which encrypted pages need, they are first written as a log of
+   * their own, from which SQLite would restore a torn page at the next start.
+   * @throws QdfsError STORAGE_FULL, DATA_DIR_UNUSABLE
+   */
+  async replacePages(pages: ReadonlyMap<number, Buffer>, { isAtomic }: { readonly isAtomic: boolean }): Promise<void> {
+    if (pages.size === 0) return;
+    if (isAtomic) {
+      await this.emptyLog();
+      this.#requireApplied();
+      this.withReserve(() => this.#write("-wal", logWith(pages, this.pageBytes, this.#countPages("page_count")), 0));
+      await this.#flush(this.#openLog());
+    }
+    this.#requireApplied();
+    this.#guard?.aroundCheckpoint();
+    const write = (): void => {
+      for (const [number, page] of pages) this.#write("", page, (number - 1) * this.pageBytes);
+    };
+    try {
+      this.#unflushed = true;
+      if (isAtomic) this.copyGuard.during(write);
+      else write();
+      this.#driver.pragma("shrink_memory"); // SQLite would write its cached copies back
+      await this.#flush(this.#openFile());
+      this.#unflushed = false;
+    } catch (error) {
+      if (isAtomic && this.#driver.open) this.#guard?.abandon(messageOf(error)); // the next transaction would overwrite the log
+      throw error;
+    }
+    if (isAtomic) await this.emptyLog();
+  }
+
+  #write(suffix: "" | "-wal", bytes: Buffer, offset: number): void {
+    try {
+      const file = this.#writable[suffix] ?? this.copyGuard.openOwn(suffix, "r+");
+      this.#writable[suffix] = file;
+      (suffix === "" ? this.#guard?.file : this.#guard?.log)?.noteWrite();
+      for (let done = 0; done < bytes.length; ) done += writeSync(file, bytes, done, bytes.length - done, offset + done);
+    } catch (error) {
+      throw fileFailure(error, this.path + suffix);
+    }
+  }
+
   /** These pragmas are read in every round of housekeeping, so each is compiled only once. */
   #countPages(pragma: "page_count" | "freelist_count"): number {
     this.#pageCounts[pragma] ??= this.#driver.prepare(`PRAGMA ${pragma}`).pluck();
@@ -654,9 +740,11 @@ export class Database {
     if (this.#driver.open) closeDriver(this.#driver, this.path);
     this.#guard?.close();
     this.#guard = undefined;
-    for (const file of [this.#log, this.#file]) if (file !== undefined) closeSync(file);
+    for (const file of [this.#log, this.#file, this.#writable[""], this.#writable["-wal"]])
+      if (file !== undefined) closeSync(file);
     this.#log = undefined;
     this.#file = undefined;
+    this.#writable = {};
   }
 
   /** This is one transaction, so a crash leaves the database either as it was or converted. */

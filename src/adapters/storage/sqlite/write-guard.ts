@@ -86,7 +86,7 @@ export class WriteGuard {
     requireClaim(this.#directory);
   }
 
-  /** Call this before and after a checkpoint. Nothing else writes to the database file. @throws QdfsError DATA_DIR_UNUSABLE */
+  /** Call this before and after a checkpoint. A wipe counts as one. @throws QdfsError DATA_DIR_UNUSABLE */
   aroundCheckpoint(): void {
     this.#requireInPlace([this.log, this.file]);
     requireClaim(this.#directory, 0);
@@ -118,7 +118,12 @@ export class WriteGuard {
       throw fileFailure(error, this.#database.path);
     }
     const report = saveReplacedDatabase({ ...this.#database, file: this.file, log: this.log });
-    this.#replaced = new QdfsError("DATA_DIR_UNUSABLE", report, { path, hint: "start the server again" });
+    this.abandon(report);
+  }
+
+  /** Ends the process without closing the database, so that the next start finds both files as they are. */
+  abandon(why: string): never {
+    this.#replaced = new QdfsError("DATA_DIR_UNUSABLE", why, { path: this.#directory, hint: "start the server again" });
     endProcess(this.#replaced);
     throw this.#replaced;
   }

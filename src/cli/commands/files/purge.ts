@@ -5,7 +5,6 @@ import type { Path } from "../../../core/base/ids.ts";
 import { parseDirectoryPath, ROOT, typedName } from "../../../core/base/path.ts";
 import { isAtOrBelow } from "../../../core/base/register-name.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
-import { andList } from "../../../core/base/text.ts";
 import { formatMany, formatSize } from "../../../core/base/units.ts";
 import { author } from "../../../host/local/author.ts";
 import { windowsOf } from "../../administration/windows.ts";
@@ -25,15 +24,15 @@ export class PurgeCommand extends ClientCommand {
       The command also works when the disks are full.
 
       --trash, --versions and --uploads choose what is purged. The default is --trash and --versions. A moved file leaves
-      versions at its old name. --versions purges them, and so does --trash once the moved file has been deleted. --uploads
-      aborts unfinished puts and multipart uploads, even those that are still running, unless --older excludes them.
+      versions at its old name. --versions purges them. Once the moved file has been deleted, --trash purges them with
+      it, even outside PATH. --uploads aborts unfinished puts and multipart uploads, even those that are still running, unless --older excludes them.
 
       Locked versions stay. A bucket is skipped if it keeps its history (\`qdfs bucket set --keep\`) or has ever had versioning,
       unless you name it with --versioned. After such a purge, the history of the whole bucket reaches back only to the time of
       --older, or without --older to the time of the purge. A client that is reading a version when it is purged gets an error.
 
-      Small files are stored in the databases of the DataNodes, which overwrite the purged ones at their next regular stop. The
-      command names the DataNodes that need \`qdfs compact\` for that instead. See docs/operations/erase.md.
+      Small files are stored in the databases of the DataNodes, which overwrite the purged ones. In a large database, that goes on
+      after the command has returned. See docs/operations/erase.md.
 
       If a DataNode is down, the others free their space, and the command names the missing DataNode and exits with code 5. Run
       the command again when the DataNode is back. In a secure cluster, purging needs an administrator's token.
@@ -84,7 +83,6 @@ export class PurgeCommand extends ClientCommand {
         .finally(() => progress.stop());
       const lines = [`${typedName(path)}: ${formatPurged(purged, kinds, dryRun)}`, ...formatLeft(purged, path, uploads)];
       output.row({ path, dryRun, ...purged }, lines.join("\n"));
-      if (purged.needsCompact !== undefined) output.notice(adviseOnCompact(purged.needsCompact));
       requirePurged(purged);
       if (looksLikePattern(this.file))
         output.notice("purge takes no patterns, so only a file or directory of exactly this name is meant");
@@ -93,11 +91,6 @@ export class PurgeCommand extends ClientCommand {
       return Exit.DONE;
     });
   }
-}
-
-function adviseOnCompact(nodes: readonly string[]): string {
-  const where = nodes.length === 1 ? `the database of ${nodes[0]}` : `the databases of ${andList(nodes)}`;
-  return `purged small files may stay in unused parts of ${where}. If they must be erased, stop the server, and run \`qdfs compact DIR\` (docs/operations/erase.md)`;
 }
 
 /** @throws QdfsError BAD_USAGE */

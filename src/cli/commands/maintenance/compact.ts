@@ -18,8 +18,6 @@ export class CompactCommand extends QdfsCommand {
       database returns the space of deleted small files to the file system while the server runs. Older releases can still open
       it.
 
-      The rewrite also removes what purged files have left in the database. \`qdfs purge\` says if a DataNode needs that.
-
       The disk needs room for a copy of the data in the database, and the command checks that first. It is safe to interrupt.
       An encrypted directory needs the same flags or variables for its key as the server.
     `,

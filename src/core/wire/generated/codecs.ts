@@ -993,7 +993,7 @@ function writeEvicted(w: DirectWriter, m: Message): void {
   if (m.serial != null) w.uint32(16).uint64(m.serial);
 }
 function readDiscard(r: StrictReader, outer: number): Message {
-  const m: Message = { version: 0, random: "", bypass: false, by: "", sparesWindow: false };
+  const m: Message = { version: 0, random: "", bypass: false, by: "", sparesWindow: false, takesBack: false, editor: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -1002,6 +1002,8 @@ function readDiscard(r: StrictReader, outer: number): Message {
       case 24: m.bypass = r.bool(); break;
       case 34: m.by = r.string(); break;
       case 40: m.sparesWindow = r.bool(); break;
+      case 48: m.takesBack = r.bool(); break;
+      case 58: m.editor = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -1014,6 +1016,8 @@ function writeDiscard(w: DirectWriter, m: Message): void {
   if (m.bypass != null) w.uint32(24).bool(m.bypass);
   if (m.by != null) w.uint32(34).string(m.by);
   if (m.sparesWindow != null) w.uint32(40).bool(m.sparesWindow);
+  if (m.takesBack != null) w.uint32(48).bool(m.takesBack);
+  if (m.editor != null) w.uint32(58).string(m.editor);
 }
 function readSettle(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", budgetMs: 0, anew: false };
@@ -3045,7 +3049,7 @@ function readRequireEncryptionReply(r: StrictReader, outer: number): Message {
 }
 function writeRequireEncryptionReply(_w: DirectWriter, _m: Message): void {}
 function readAccount(r: StrictReader, outer: number): Message {
-  const m: Message = { name: "", key: NO_BYTES, role: "", prefixes: [], untilMs: 0, madeAtMs: 0, s3: null, former: false, policies: false, signatureV2: false, expired: false };
+  const m: Message = { name: "", key: NO_BYTES, role: "", prefixes: [], untilMs: 0, madeAtMs: 0, s3: null, former: false, policies: false, signatureV2: false, expired: false, objectsOnly: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3060,6 +3064,7 @@ function readAccount(r: StrictReader, outer: number): Message {
       case 72: m.policies = r.bool(); break;
       case 80: m.signatureV2 = r.bool(); break;
       case 88: m.expired = r.bool(); break;
+      case 96: m.objectsOnly = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -3078,6 +3083,7 @@ function writeAccount(w: DirectWriter, m: Message): void {
   if (m.policies != null) w.uint32(72).bool(m.policies);
   if (m.signatureV2 != null) w.uint32(80).bool(m.signatureV2);
   if (m.expired != null) w.uint32(88).bool(m.expired);
+  if (m.objectsOnly != null) w.uint32(96).bool(m.objectsOnly);
 }
 function readS3Key(r: StrictReader, outer: number): Message {
   const m: Message = { accessKey: "", secret: NO_BYTES };
@@ -3374,7 +3380,7 @@ function writeSigningKeysReply(w: DirectWriter, m: Message): void {
   if (m.tag != null) w.uint32(18).string(m.tag);
 }
 function readSigningKey(r: StrictReader, outer: number): Message {
-  const m: Message = { accessKey: "", owner: "", days: [], role: "", prefixes: [], policies: false, secretKey: "", untilMs: 0 };
+  const m: Message = { accessKey: "", owner: "", days: [], role: "", prefixes: [], policies: false, secretKey: "", untilMs: 0, objectsOnly: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3386,6 +3392,7 @@ function readSigningKey(r: StrictReader, outer: number): Message {
       case 48: m.policies = r.bool(); break;
       case 58: m.secretKey = r.string(); break;
       case 64: m.untilMs = r.uint64(); break;
+      case 72: m.objectsOnly = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -3401,6 +3408,7 @@ function writeSigningKey(w: DirectWriter, m: Message): void {
   if (m.policies != null) w.uint32(48).bool(m.policies);
   if (m.secretKey != null) w.uint32(58).string(m.secretKey);
   if (m.untilMs != null) w.uint32(64).uint64(m.untilMs);
+  if (m.objectsOnly != null) w.uint32(72).bool(m.objectsOnly);
 }
 function readDayKey(r: StrictReader, outer: number): Message {
   const m: Message = { day: "", key: NO_BYTES };
@@ -5599,7 +5607,7 @@ function readPurgeRequest(r: StrictReader, outer: number): Message {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.id = r.string(); break;
-      case 16: m.step = r.enum("PurgeStep", [0,1,2,3]); break;
+      case 16: m.step = r.enum("PurgeStep", [0,1,5,2,3,4]); break;
       case 26: m.prefix = r.string(); break;
       case 32: m.beforeMs = r.int64(); break;
       case 40: m.trash = r.bool(); break;
@@ -5629,7 +5637,7 @@ function writePurgeRequest(w: DirectWriter, m: Message): void {
   if (m.strayFiles != null) w.uint32(88).bool(m.strayFiles);
 }
 function readPurgeReply(r: StrictReader, outer: number): Message {
-  const m: Message = { done: false, trashFiles: 0, trashBytes: 0, movedBytes: 0, oldVersions: 0, oldVersionBytes: 0, abortedUploads: 0, lockedVersions: 0, freedBytes: 0, unfinishedBytes: 0, waitingTombstones: 0, failures: 0, skipped: [], causes: [], hasMoreSkipped: false, wipesAtStop: false };
+  const m: Message = { done: false, trashFiles: 0, trashBytes: 0, movedBytes: 0, oldVersions: 0, oldVersionBytes: 0, abortedUploads: 0, lockedVersions: 0, freedBytes: 0, unfinishedBytes: 0, waitingTombstones: 0, failures: 0, skipped: [], causes: [], hasMoreSkipped: false, mayHaveOldNames: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5648,7 +5656,7 @@ function readPurgeReply(r: StrictReader, outer: number): Message {
       case 98: m.skipped.push(r.string()); break;
       case 106: m.causes.push(r.string()); break;
       case 168: m.hasMoreSkipped = r.bool(); break;
-      case 176: m.wipesAtStop = r.bool(); break;
+      case 184: m.mayHaveOldNames = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -5671,7 +5679,7 @@ function writePurgeReply(w: DirectWriter, m: Message): void {
   if (m.causes != null) for (const value of m.causes) w.uint32(106).string(value);
   if (m.movedBytes != null) w.uint32(160).uint64(m.movedBytes);
   if (m.hasMoreSkipped != null) w.uint32(168).bool(m.hasMoreSkipped);
-  if (m.wipesAtStop != null) w.uint32(176).bool(m.wipesAtStop);
+  if (m.mayHaveOldNames != null) w.uint32(184).bool(m.mayHaveOldNames);
 }
 function readAuditedRequests(r: StrictReader, outer: number): Message {
   const m: Message = { requests: [], dropped: 0 };

@@ -9,6 +9,7 @@ import type { Workers } from "../../../core/workers/workers.ts";
 import type { StrayCollector } from "../chunks/stray-collector.ts";
 import type { CleanupQueue } from "../scheduling.ts";
 import { Purge, type PurgeParts } from "./purge.ts";
+import { Wiper } from "./wiper.ts";
 
 /** A request is answered with the progress after this long, well within CONTROL_CALL_MS. */
 const ANSWER_MS = 1_000;
@@ -30,7 +31,8 @@ interface Job {
   /** ChunkCollector.collectedBytes when the purge began. */
   readonly collectedBytes: number;
   strayBytes: number;
-  readonly wipesAtStop: boolean;
+  /** Begins the wipe. It is set from the first step that may delete something until the purge has ended. */
+  wipe: (() => Promise<void>) | undefined;
   readonly answers: Pauses;
   /** Monotonic. */
   askedAtMs: number;
@@ -44,10 +46,17 @@ export class PurgeService {
   readonly #parts: PurgeServiceParts;
   readonly #jobs = new Map<string, Job>();
   readonly #worker: Worker;
+  readonly #wiper: Wiper;
 
   constructor(parts: PurgeServiceParts) {
     this.#parts = parts;
     this.#worker = parts.workers.add({ name: "purge", unit: "steps" });
+    this.#wiper = new Wiper(parts, parts.workers);
+  }
+
+  /** Resumes a wipe that a restart has interrupted. */
+  start(): void {
+    this.#wiper.worker.wake();
   }
 
   /**
@@ -65,11 +74,11 @@ export class PurgeService {
     if (job.running !== undefined) await job.answers.for(ANSWER_MS);
     this.#requireRunning();
     if (job.failure !== undefined) throw job.failure;
-    const { counts, skipped, hasMoreSkipped, causes } = job.purge;
+    const { counts, skipped, hasMoreSkipped, causes, mayHaveOldNames } = job.purge;
     const done = job.running === undefined && job.step === request.step && !job.isAbandoned;
-    if (done && request.step === PurgeStep.TOMBSTONES) this.#jobs.delete(keyOf(request));
+    if (done && request.step === PurgeStep.WIPE) this.#jobs.delete(keyOf(request));
     const freedBytes = request.dryRun ? 0 : orphans.collectedBytes - job.collectedBytes + job.strayBytes;
-    return { ...counts, freedBytes, done, skipped: [...skipped], hasMoreSkipped, causes, wipesAtStop: job.wipesAtStop };
+    return { ...counts, freedBytes, done, skipped: [...skipped], hasMoreSkipped, causes, mayHaveOldNames };
   }
 
   /** Whether a step of this purge that deletes something has begun here. */
@@ -82,7 +91,7 @@ export class PurgeService {
   }
 
   #begin(request: PurgeRequest): Job {
-    const { orphans, runtime, store } = this.#parts;
+    const { orphans, runtime } = this.#parts;
     if (!/^[0-9a-f]{16}$/.test(request.id)) throw new QdfsError("BAD_REQUEST", "the id of a purge must have 16 hex digits");
     if (request.prefix !== "/" && isInternalName(checkedName(request.prefix)))
       throw new QdfsError("BAD_PATH", 'a path begins with "/"');
@@ -91,7 +100,7 @@ export class PurgeService {
       purge: new Purge(this.#parts, request, () => this.#hasEnded(job)),
       collectedBytes: orphans.collectedBytes,
       strayBytes: 0,
-      wipesAtStop: !request.dryRun && (store.wipeAtClose?.() ?? true),
+      wipe: undefined,
       answers: new Pauses(runtime.timers),
       askedAtMs: 0,
       isAbandoned: false,
@@ -110,6 +119,10 @@ export class PurgeService {
 
   #start(job: Job, request: PurgeRequest): void {
     job.step = request.step;
+    if (job.wipe === undefined && request.step !== PurgeStep.BEGIN && !request.dryRun) {
+      job.wipe = this.#wiper.announce(request.prefix);
+      this.#wipeIfAbandoned(job);
+    }
     job.running = this.#run(job, request)
       .catch((error: unknown) => {
         if (!isOperatingFailure(error)) this.#parts.onFatal(error);
@@ -124,6 +137,20 @@ export class PurgeService {
     this.#worker.track(job.running);
   }
 
+  #wipeIfAbandoned(job: Job): void {
+    this.#worker.after(ABANDONED_MS, () => {
+      if (job.wipe === undefined) return;
+      if (this.#hasEnded(job) && job.running === undefined) this.#worker.track(this.#wipe(job));
+      else this.#wipeIfAbandoned(job);
+    });
+  }
+
+  async #wipe(job: Job): Promise<void> {
+    const { wipe } = job;
+    job.wipe = undefined;
+    await wipe?.();
+  }
+
   async #run(job: Job, { step, absent, prefix, strayFiles, dryRun }: PurgeRequest): Promise<void> {
     const { releases, catchUp, coordinator, strays } = this.#parts;
     const { purge } = job;
@@ -134,6 +161,8 @@ export class PurgeService {
         return;
       case PurgeStep.HEADS:
         return await purge.heads(absent);
+      case PurgeStep.OLD_NAMES:
+        return await purge.oldNames(absent);
       case PurgeStep.CHUNKS:
         await releases.drain();
         await purge.chunks();
@@ -141,6 +170,9 @@ export class PurgeService {
         return await releases.drain();
       case PurgeStep.TOMBSTONES:
         return await purge.tombstones(absent);
+      case PurgeStep.WIPE:
+        if (!dryRun) await catchUp(); // a quorum may have dropped versions without this node
+        return await this.#wipe(job);
     }
   }
 }

@@ -3,8 +3,10 @@
  * like in any other change, chunks go by P22 and tombstones by P14. Every step can be interrupted and repeated.
  *
  * 1. HEADS: the home of each file drops its old versions, or all versions if it is deleted, and aborts its uploads.
- * 2. CHUNKS: each store collects the chunks that no version names. Most have gone by then (chunk-release.ts).
- * 3. TOMBSTONES: the home erases them. This comes last, because collecting a chunk settles its owner, even an erased one.
+ * 2. OLD_NAMES: if a deleted file may have come from outside the prefix, the homes drop the versions at its old names.
+ * 3. CHUNKS: each store collects the chunks that no version names. Most have gone by then (chunk-release.ts).
+ * 4. TOMBSTONES: the home erases them. This comes last, because collecting a chunk settles its owner, even an erased one.
+ * 5. WIPE: each store overwrites what is left in its database (wiper.ts).
  */
 
 import { inParallel } from "../../../core/base/concurrency/parallel.ts";
@@ -58,6 +60,7 @@ export class Purge {
   readonly counts: { -readonly [Name in keyof PurgeCounts]: number } = { ...NOTHING_PURGED };
   readonly skipped = new Set<Path>();
   hasMoreSkipped = false;
+  mayHaveOldNames = false;
   readonly causes: string[] = [];
 
   constructor(parts: PurgeParts, scope: PurgeScope, isStopped: () => boolean, { isAutomatic = false, isOneFile = false } = {}) {
@@ -80,10 +83,20 @@ export class Purge {
     if (!this.#isOneFile) await this.#parts.replica.flush(); // the inline bytes of dropped versions go with the next commit (P23)
   }
 
+  /** An old name does not know whether its file is deleted, and a file does not know its old names. So this reads all heads. */
+  async oldNames(absent: readonly NodeNumber[]): Promise<void> {
+    const { prefix } = this.#scope;
+    await this.#eachHead(this.#files(absent, "/"), absent, async (path, head) => {
+      const deleted = isAtOrBelow(path, prefix) ? undefined : await this.#deletedName(head);
+      if (deleted !== undefined && isAtOrBelow(deleted, prefix)) await this.#purgeFile(path, head);
+    });
+    await this.#parts.replica.flush();
+  }
+
   async #purgeFile(path: Path, head: Head): Promise<void> {
     const { coordinator, release } = this.#parts;
     const { counts } = this;
-    const followsFile = !covers(this.#scope, head) && (await this.#isOldNameOfTrash(head));
+    const followsFile = !covers(this.#scope, head) && (await this.#deletedName(head)) !== undefined;
     const scopeFor = ({ current }: Head): PurgeScope =>
       followsFile && current.operation.random === head.current.operation.random
         ? { ...this.#scope, versions: true }
@@ -91,6 +104,7 @@ export class Purge {
     if (!covers(scopeFor(head), head) || (await this.#skips(path, head))) return;
     let locked = 0;
     const isInTrash = !isLive(head) && !isMovedAway(head);
+    this.mayHaveOldNames ||= isInTrash && mayHaveMoved(head);
     const moved = isMovedAway(head) ? head.history.find(({ tombstone }) => !tombstone) : undefined;
     const count = (dropped: readonly Version[]): void => {
       for (const { version, sizeBytes } of dropped) {
@@ -145,21 +159,21 @@ export class Purge {
   }
 
   /**
-   * Whether the purge empties the trash, and this is the old name of a file that has been deleted since. Such a name would keep
-   * the deleted file's content on disk. @throws QdfsError if a later name cannot be read
+   * If the purge empties the trash, and this is the old name of a file that has been deleted since, returns its last name. The old
+   * name would keep the deleted file's content on disk. @throws QdfsError if a later name cannot be read
    */
-  async #isOldNameOfTrash(head: Head): Promise<boolean> {
+  async #deletedName(head: Head): Promise<Path | undefined> {
     const { trash, beforeMs } = this.#scope;
-    if (!trash || !isMovedAway(head) || head.current.writtenAtMs > beforeMs) return false;
+    if (!trash || !isMovedAway(head) || head.current.writtenAtMs > beforeMs) return undefined;
     let move = [head.current, ...head.history].map(moveOf).find((one) => one !== undefined);
     for (let moves = 0; move !== undefined && moves < MOVES_MAX; moves += 1) {
       const { to, version: arrival } = move;
       const { current, history } = await this.#parts.coordinator.settledHead(to, "settle");
       const end = [current, ...history].findLast(({ tombstone, version }) => tombstone && version > arrival);
       move = (end && moveOf(end)) ?? moveOf(current);
-      if (move === undefined) return current.tombstone && current.writtenAtMs <= beforeMs;
+      if (move === undefined) return current.tombstone && current.writtenAtMs <= beforeMs ? to : undefined;
     }
-    return false;
+    return undefined;
   }
 
   /** As `dueIn`, the oldest first. Versions were replaced in order, so the search ends at the first that is too young. */
@@ -304,11 +318,11 @@ export class Purge {
   // ------------------------------------------------------------------------------------------------------------ scans
 
   /** The files that this node works on, without most of those that have nothing to purge. */
-  async *#files(absent: readonly NodeNumber[]): AsyncGenerator<Path, undefined> {
+  async *#files(absent: readonly NodeNumber[], prefix: Path = this.#scope.prefix): AsyncGenerator<Path, undefined> {
     const { store, replica } = this.#parts;
     const isOurs = (name: Path): boolean => this.#isOurs(name, absent);
     if (this.#isOneFile) yield this.#scope.prefix;
-    else yield* purgeCandidates({ store, replica, slice: this.#slice, isOurs, isStopped: this.#isStopped }, this.#scope.prefix);
+    else yield* purgeCandidates({ store, replica, slice: this.#slice, isOurs, isStopped: this.#isStopped }, prefix);
   }
 
   /** Whether this node is the first replica of the register that takes part. */
@@ -396,6 +410,11 @@ function covers(scope: PurgeScope, head: Head): boolean {
 
 function isMovedAway({ current, history }: Head): boolean {
   return isOldName([current, ...history], (version) => moveOf(version) !== undefined);
+}
+
+/** A move gives its copy the ID of the file. Versions that are archived, or that an interrupted purge has dropped, may have one. */
+function mayHaveMoved(head: Head): boolean {
+  return head.history.length === 0 || newestArchived(head) > 0 || head.history.some(({ fileId }) => fileId);
 }
 
 /** The old versions in the head that were replaced in time. */

@@ -85,7 +85,7 @@ export async function freeSpace(request: ConsoleRequest, name: string): Promise<
     throw new QdfsError("WRONG_STATE", "Nothing was deleted, because --keep protects the past of this bucket.");
   const purged = await client.purge(path, { ...kinds, versioned: query.has("versioned") ? [path] : [] });
   const { skipped, absent, failures, waitingTombstones, movingPartitions, causes, lockedVersions } = purged;
-  if (skipped.length > 0)
+  if (skipped.includes(path))
     throw new QdfsError(
       "WRONG_STATE",
       "This bucket has or had versioning. Confirm that the versions which it keeps are deleted too.",
