@@ -234,3 +234,18 @@ test("a port or a directory in use is refused, and the attempt leaves nothing be
   expect(await codeFrom(superNode({ dataDir }))).toBe("DATA_DIR_LOCKED");
   expect(existsSync(join(dataDir, "map.db"))).toBe(true);
 });
+
+test("no server of an open cluster on loopback starts on another address, not even to become secure", async () => {
+  const [superDir, nodeDir] = [directory(), directory()];
+  const first = await superNode({ dataDir: superDir, quorum: parseQuorumSpec("n=1,w=1,r=1", 1) });
+  await (await dataNode(nodeDir, first.grpc)).drain();
+  // This machine does not have the address, so a start that is not refused fails in another way, and reaches no network.
+  const beyond = { host: "192.0.2.1" };
+  const refusal = "everybody could read and delete";
+  for (const dir of [nodeDir, directory()]) await expect(dataNode(dir, first.grpc, beyond)).rejects.toThrow(refusal);
+  await first.drain();
+  await expect(dataNode(nodeDir, first.grpc, beyond)).rejects.toThrow(refusal);
+  for (const becomeSecure of [false, true])
+    await expect(superNode({ dataDir: superDir, ...beyond, becomeSecure })).rejects.toThrow(refusal);
+  await expect(superNode({ dataDir: directory(), ...beyond, isInsecure: true })).rejects.toThrow("cannot listen on");
+});

@@ -23,7 +23,7 @@ export function isOpen({ security }: Pick<ClusterMap, "security">): boolean {
 
 /** The error for a call that needs a secure cluster. Not NOT_ALLOWED, which clients would take for a DataNode's answer. */
 export function openCluster(): QdfsError {
-  const why = "this cluster is open: everybody who reaches it may do everything, without a token";
+  const why = "this cluster is open: it has no tokens, and its owner may do everything";
   return new QdfsError(
     "WRONG_STATE",
     `${why}. To make it secure, restart its SuperNode with --secure (docs/operations/security.md)`,
@@ -110,7 +110,7 @@ export function formatInsecure(insecure: Insecure | null | undefined): readonly 
       ? [state]
       : [state, `${andList(nodes.map(nodeName))} still ${nodes.length === 1 ? "has" : "have"} old ones`];
   }
-  const state = "this cluster is mixed: everybody who reaches it may still do everything (docs/operations/security.md)";
+  const state = "this cluster is mixed: it still serves callers without a token (docs/operations/security.md)";
   if (nodes.length > 0)
     return [
       state,

@@ -1,6 +1,6 @@
 /** What servers report at /metrics. `promtool check metrics` has the same rules. */
 import { expect, test } from "bun:test";
-import { amounts, durations, metric } from "../../../src/core/base/metrics/exposition.ts";
+import { amounts, durations, metric, withNumberedLabels } from "../../../src/core/base/metrics/exposition.ts";
 import { Histogram } from "../../../src/core/base/metrics/histogram.ts";
 import { MemoryCluster } from "../../datanode/memory-cluster.ts";
 import { ScriptedCluster } from "../../supernode/scripted-cluster.ts";
@@ -47,4 +47,10 @@ test("a histogram counts what is at or below each bound, in seconds", () => {
   sizes.observe(3);
   expect(amounts("sizes", "Sizes.", [["", sizes]])).toContain('sizes_bucket{le="2"} 0\nsizes_bucket{le="4"} 1\n');
   expect(metric("seen_total", "Seen.", [["", 3]])).toEndWith("# TYPE seen_total counter\nseen_total 3\n");
+});
+
+test("labels with names get numbers, also if a name has quotes, and other labels stay", () => {
+  const text = 'a{bucket="x\\",kind=\\"y"} 1\nb{kind="get",bucket="z"} 2\nc{target="/mnt",bucket="z"} 3\n';
+  const numbered = 'a{bucket="#1"} 1\nb{kind="get",bucket="#2"} 2\nc{target="#1",bucket="#2"} 3\n';
+  expect(withNumberedLabels(text, ["bucket", "target"])).toBe(numbered);
 });

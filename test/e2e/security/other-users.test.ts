@@ -16,7 +16,7 @@ const SALARIES = "anna earns 5000";
 const ROOT_KEY = { MINIO_ROOT_USER: "my-key", MINIO_ROOT_PASSWORD: "my-own-secret" };
 const PROBES = ["gRPC health", "gateway's health", "gateway's metrics", "health", "metrics"];
 const OF_PROGRAMS = ["control", "gRPC control", "gRPC files", "gRPC reflection", "gRPC session", "poll", "session"];
-const OF_URLS = ["chunk", "console's content", "console's listing", "console's status"];
+const OF_URLS = ["bare POST", "chunk", "console's content", "console's listing", "console's status"];
 const WITHOUT_SOCK_DIAG = [process.execPath, join(import.meta.dir, "without-sock-diag.ts")];
 
 /** A directory with two users, whose IDs nobody else on this machine has. Disposal stops what they have started. */
@@ -205,7 +205,7 @@ describe.if(CAN_RUN)("another user gets nothing from any port", () => {
     await machine.fill();
     await open[Symbol.asyncDispose]();
     await machine.server(["--secure"]);
-    await machine.expectClosed("qdfs login");
+    await machine.expectClosed("ACCESS_DENIED");
   });
 
   test.if(LONG)("of a store that 0.10.0 has made", async () => {

@@ -4,6 +4,9 @@
  */
 import { connect } from "node:http2";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
+import { POLL_TARGET } from "../../../src/adapters/transport/http/poll-socket.ts";
+import { SESSION_TARGET } from "../../../src/adapters/transport/http/web-socket-session.ts";
+import { withLevel } from "../../../src/adapters/transport/level-path.ts";
 import { askMap } from "../../../src/cli/base/ask-map.ts";
 
 const [uid, chunk, ...ports] = process.argv.slice(2);
@@ -19,9 +22,10 @@ const READS = {
   "console's content": "/api/content?path=/payroll/salaries.txt&version=1",
   "console's listing": "/api/files?path=/",
   "console's status": "/api/status",
-  chunk: `/chunks/${chunk}`,
+  chunk: withLevel(`/chunks/${chunk}`),
   object: "/payroll/salaries.txt",
 };
+const SOCKETS = { session: SESSION_TARGET, poll: POLL_TARGET };
 const CALLS = {
   "gRPC health": "/grpc.health.v1.Health/Check",
   "gRPC control": "/qdfs.v1.Cluster/GetMap",
@@ -74,7 +78,9 @@ for (const port of ports) {
     const origin = `http${s}://127.0.0.1:${port}`;
     // Only a port that answers HTTP in this scheme is asked further, because the others wait for more bytes.
     const probe = { redirect: "manual", proxy: false, tls: { rejectUnauthorized: false } } as const;
-    const answer = await fetch(`${origin}/healthz`, { ...probe, signal: AbortSignal.timeout(s ? 5_000 : 60_000) }).catch(() => {});
+    const answer = await fetch(`${origin}/healthz`, { ...probe, signal: AbortSignal.timeout(s ? 5_000 : 60_000) }).catch(
+      () => {},
+    );
     if (answer === undefined) continue;
     if (answer.status === 307) {
       const secure = answer.headers.has("x-qdfs-server") ? [origin.replace("http", "https")] : [];
@@ -82,8 +88,8 @@ for (const port of ports) {
       break;
     }
     for (const [way, path] of Object.entries(READS)) note(way, await reads(`${origin}${path}`));
-    note("bare POST", await reads(`${origin}/qdfs.v1.SuperNode/Status`, { method: "POST" }));
-    for (const target of ["session", "poll"]) note(target, await opens(`ws${s}://127.0.0.1:${port}/${target}`));
+    note("bare POST", await reads(`${origin}${withLevel("/qdfs.v1.SuperNode/Status")}`, { method: "POST" }));
+    for (const [way, path] of Object.entries(SOCKETS)) note(way, await opens(`ws${s}://127.0.0.1:${port}${path}`));
     note("control", Boolean(await askMap(realRuntime("quiet"), `127.0.0.1:${port}`).catch(() => undefined)));
   }
 }

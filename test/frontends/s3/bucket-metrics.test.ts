@@ -1,5 +1,6 @@
 import { expect, spyOn, test } from "bun:test";
 import { BucketMetrics } from "../../../src/frontends/s3/bucket-metrics.ts";
+import { until } from "../../support/patience.ts";
 import { openSite } from "./mirror/site.ts";
 import { ServedS3 } from "./served.ts";
 
@@ -21,6 +22,24 @@ test("MinIO's URLs have the usage of buckets under MinIO's names, and need the t
   ]) {
     expect((await (await get(path, "right")).text()).split("\n")).toContain(sample);
     expect((await get(path, "wrong")).status).toBe(403);
+  }
+});
+
+test("/.metrics has the names of buckets only for the token or with public metrics, and nothing for a proxy's client", async () => {
+  for (const isPublic of [false, true]) {
+    await using s3 = await ServedS3.start({ metricsAccess: { token: "right", isPublic } });
+    const get = (headers = {}) => fetch(`${s3.gateway.endpoint}/.metrics`, { headers });
+    await s3.send("PUT", "/payroll");
+    await s3.send("PUT", "/payroll/a", "12345");
+    const named = 'qdfs_bucket_used_bytes{bucket="payroll"} 5';
+    await until(async () => (await (await get({ authorization: "Bearer right" })).text()).includes(named));
+    for (const headers of [{}, { host: "rebound.example" }]) {
+      const text = await (await get(headers)).text();
+      expect(text).toContain(isPublic ? named : 'qdfs_bucket_used_bytes{bucket="#1"} 5');
+      expect(text.includes("payroll")).toBe(isPublic);
+    }
+    expect((await get({ authorization: "Bearer wrong" })).ok).toBe(isPublic);
+    expect((await get({ "x-forwarded-for": "192.0.2.1" })).ok).toBe(false);
   }
 });
 

@@ -59,7 +59,7 @@ class SocketTable {
     do sizeBytes = this.#libc.read(this.#descriptor, reply, reply.length);
     while (sizeBytes > 0 && reply.readUInt32LE(HEADER.sequence) !== this.#sequence);
     if (sizeBytes < REPLY.end || reply.readUInt16LE(HEADER.type) !== SOCK_DIAG_BY_FAMILY) return undefined;
-    // Where a connection is gone, the kernel reports a listener on its port. A closed socket has no inode, and may look like root's.
+    // Without such a connection, the kernel reports a listener. A closed socket has no inode, and may look like root's.
     const isMeant = reply[REPLY.state] === (peer ? TCP_ESTABLISHED : TCP_LISTEN) && reply.readUInt32LE(REPLY.inode) !== 0;
     return isMeant ? reply.readUInt32LE(REPLY.uid) : undefined;
   }
@@ -93,7 +93,7 @@ function openTable(): SocketTable | null {
   }
 }
 
-/** In a user namespace, all users from outside have the overflow uid. If this process has it too, it cannot tell them from itself. */
+/** In a user namespace, all users from outside have the overflow uid. A process that has it too cannot tell them apart. */
 function looksLikeStrangers(): boolean {
   const read = (path: string, absent: string): string => {
     try {

@@ -109,7 +109,7 @@ export function expectTokens(): void {
   isExpected = true;
 }
 
-/** The token of the server at HOST:PORT, if this user has one. It is read anew each time, because the server may have restarted. */
+/** The token of the server at HOST:PORT, if this user has one. It is read each time, because the server may have restarted. */
 export function findToken(address: string): FoundToken | undefined {
   if (!isExpected) return undefined;
   const addresses = ["127.0.0.1:", "[::1]:"].map((host) => address.replace(/^localhost:/, host));

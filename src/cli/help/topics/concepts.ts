@@ -44,7 +44,7 @@ const CONCEPTS: readonly Term[] = [
   {
     name: "token",
     text: `the credential for a secure cluster. \`qdfs token create\` makes one, and you can use it wherever an
-      address is expected. An open cluster needs none: everybody who can reach it has full access.`,
+      address is expected. An open cluster needs none, and serves only the user who runs it, and root.`,
   },
   { name: "access key", text: "the credential of an S3 client, used together with a secret key (`qdfs help key`)" },
   { name: "user", text: "an S3 access key whose permissions come from named policies and groups (`qdfs help user`)" },
