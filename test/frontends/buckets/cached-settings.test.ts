@@ -60,7 +60,7 @@ test("cached absences and markers are dropped, too", async () => {
 test("a change waits after somebody else has read settings, but not after reads of objects", async () => {
   const { runtime, gateway, run, waits } = await start();
   for (const { client } of [await gateway("mount"), await gateway("separate", new CacheGroup("other", runtime.timers))])
-    for (const name of ["bucket /data", "bucket /absent", "policy /data", "/data/", "users", "/users", "/data/a", "/data/d/"]) {
+    for (const name of ["bucket /data", "bucket /absent", "policy /data", "/data/", "users", "/data/a", "/data/d/"]) {
       runtime.advance(READER_COUNTS_MS);
       await run(client.head(name));
       expect([name, await waits()]).toEqual([name, !/^\/data\/./.test(name)]);

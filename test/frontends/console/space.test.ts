@@ -118,14 +118,14 @@ test("a moved file stays out of reach when its replacement is moved into the sha
 
 test("emptying the trash frees a deleted file at its old names too, and spares those of other files", async () => {
   const { client } = served.s3;
-  for (const [name, sizeBytes] of Object.entries({ deleted: 100_000, live: 1, restored: 10 })) {
+  for (const [name, sizeBytes] of Object.entries({ deleted: 300_000, live: 1, restored: 10 })) {
     await put(`/renames/${name}/0`, sizeBytes);
     for (const step of [0, 1]) await client.move(`/renames/${name}/${step}`, `/renames/${name}/${step + 1}`);
   }
   await client.remove("/renames/restored/2").then(() => client.restore("/renames/restored/2", 0));
   await client.remove("/renames/deleted/2");
   const purged = await client.purge("/renames", { trash: true, versions: false });
-  expect(purged).toMatchObject({ trashBytes: 100_000, movedBytes: 200_000, failures: 0 });
+  expect(purged).toMatchObject({ trashBytes: 300_000, movedBytes: 600_000, failures: 0 });
   expect(purged.freedBytes).toBeGreaterThan(0);
   expect(await Array.fromAsync(client.trash("/renames", { withMoved: true }))).toHaveLength(4);
 });
