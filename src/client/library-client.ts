@@ -1,4 +1,4 @@
-/** The client of the npm package. It keeps the shapes that releases have promised, so that client.ts is free to change. */
+/** The client of the npm package. It keeps the shapes that the manual promises, so that client.ts is free to change. */
 
 import { QdfsError } from "../core/base/errors.ts";
 import { refuseSealed } from "../core/register/sealed.ts";

@@ -1,4 +1,4 @@
-/** Start-up settings, and what each release does with them. The long tests run the releases themselves. */
+/** Start-up settings, and what a server does with them. */
 import { expect, test } from "bun:test";
 import { existsSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -34,7 +34,7 @@ export const CLAIM_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ),
   bug(
     "claims-in-bucket-policy",
-    "a bucket gets a policy that older gateways cannot parse",
+    "a bucket gets a policy with claims",
     "parse",
     "{ hasVariables: version === VERSION }",
     "{ hasVariables: version === VERSION, claims: new Map() }",

@@ -1,4 +1,4 @@
-/** Mistakes that make a report or a command say what is not true. Version 0.2.0 had all but the last. */
+/** Mistakes that make a report or a command say what is not true. */
 import type { PlantedBug } from "./planted-bug.ts";
 
 const STATUS = "src/supernode/status.ts";

@@ -91,7 +91,7 @@ export class Moment {
 
   /**
    * The version that a file had. `instead` is the advice if the path was a directory. Unless `PATH@3` was a literal name, the
-   * time overrides its number, because scripts written for earlier releases may pass both.
+   * time overrides its number, with a warning.
    * @throws QdfsError NOT_FOUND, BAD_USAGE
    */
   async file(typed: TypedFile, instead: string): Promise<TypedFile & { readonly stored: Version }> {

@@ -20,8 +20,8 @@ export function splitVolumes(text: string): Words {
 }
 
 /**
- * Ends the list at the first word that begins with `#`, and returns undefined if nothing is left. Releases up to 0.8.0 made disks
- * of such words, so those that hold data of this store stay.
+ * Ends the list at the first word that begins with `#`, and returns undefined if nothing is left. An old store may have disks
+ * with the names of such words, so those that hold its data stay.
  */
 export function withoutComment(typed: Words | undefined, notice: (text: string) => void): Words | undefined {
   const words = typed && detachComment(typed, notice);

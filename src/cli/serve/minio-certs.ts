@@ -69,7 +69,7 @@ export function findCertificates(
   return { certificate: undefined, authoritiesDir, notices: isNamed ? [`serving plain HTTP, because ${why}`] : [] };
 }
 
-/** Release 0.7.0 ignored Bitnami's directory, and served if it could not enter that of --config-dir. @throws other failures */
+/** Bitnami's directory may be unusable, and that of --config-dir closed to this user. @throws other failures */
 function tolerate(error: unknown, directory: string, usual: string, certsDir: string | undefined): HttpsProblem {
   if (!(error instanceof QdfsError)) throw error;
   if (directory !== usual) return { error, optOut: SET_HTTP };

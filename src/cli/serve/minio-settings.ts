@@ -53,7 +53,7 @@ export interface MinioSettings {
   readonly volumes: readonly string[] | undefined;
   /** The directory that Bitnami's image would use. */
   readonly dataDir: readonly string[] | undefined;
-  /** The directories that releases up to 0.4.0 took from the variables. */
+  /** The directories in which an old store may be. See `VolumeSources.former`. */
   readonly formerVolumes: readonly string[] | undefined;
   readonly address: string | undefined;
   readonly consoleAddress: string | undefined;

@@ -21,7 +21,7 @@ export interface VolumeSources {
   readonly bitnami?: Volumes | undefined;
   /** The directory in the default command of the image. */
   readonly fallback?: Volumes | undefined;
-  /** The variable that releases up to 0.4.0 followed. They knew neither MINIO_ARGS nor MINIO_ENDPOINTS. */
+  /** What the variables name without MINIO_ARGS and MINIO_ENDPOINTS. */
   readonly former?: Volumes | undefined;
 }
 
@@ -34,7 +34,7 @@ export interface VolumeChoice {
 
 export async function chooseVolumes({ args, flags, minio, bitnami, fallback, former }: VolumeSources): Promise<VolumeChoice> {
   const wanted = (args === undefined ? (flags ?? minio ?? bitnami ?? fallback) : (minio ?? args)) ?? [];
-  // Releases up to 0.4.0 served this directory, so a store may be there.
+  // An old store may be in this directory, and must not be hidden.
   const earlier = args ?? fallback ?? flags ?? former ?? wanted;
   if (isSame(wanted, earlier)) {
     const isOverlooked = minio === undefined && bitnami?.some(hasStore) && !isSame(bitnami, wanted);

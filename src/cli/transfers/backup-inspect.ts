@@ -22,7 +22,7 @@ import { cleanUpIfInterrupted } from "../process/signals.ts";
 interface GenerationRow extends Omit<Generation, "problems" | "pins" | "lists" | "packs" | "settings" | "writtenBy"> {
   readonly generation: number;
   readonly complete: boolean;
-  /** Null for a generation of 0.5.0, which saved no particular moment. */
+  /** Null for an old generation that saved no particular moment. */
   readonly inexact: readonly InexactDirectory[] | null;
   readonly excluded: readonly string[];
 }

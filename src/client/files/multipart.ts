@@ -139,7 +139,7 @@ export class MultipartUploads {
    */
   async copy(of: MultipartUpload, number: number, range: CopiedRange, headers: PartOptions["headers"]): Promise<Part> {
     const { content, sizeBytes } = range;
-    // The request fails at an older DataNode, or if the source has just been archived. Writing the bytes still works then.
+    // The request fails if the source has just been archived. Writing the bytes still works then.
     const shared = await this.#share(of, range).catch(ignoreFailure);
     if (shared === undefined) return await this.put(of, number, content, { sizeHintBytes: sizeBytes, hasEtag: true, headers });
     await this.attributes(of);

@@ -81,7 +81,7 @@ function entryOf(fields: Record<string, unknown>, server: string): AuditEntry | 
   };
 }
 
-/** In a change of the users, version 0.3.0 called the root key `user:s3-root`. */
+/** In a change of the users, old entries call the root key `user:s3-root`. */
 function namesRootKey(name: string): boolean {
   return name === "user:s3-root" || isRootAccount(name);
 }

@@ -64,7 +64,7 @@ const BY_CODE = {
   // `isFreeing`: the DataNode is making room by purging deleted data (P60), or by encoding.
   OVERLOADED: { isFreeing: "boolean" },
   // `expectsRoom`: whether waiting may help, because the coordinator's own disk may soon have room again, or a holder of a chunk
-  // may return. Servers up to 0.6.0 do not say.
+  // may return.
   // `comingSpace`: advice for the user, if erasure coding will free space on the disk.
   // `hasReserve`: the replica would take the refused accept if it came again with `useReserve` (P6).
   STORAGE_FULL: { expectsRoom: "boolean", comingSpace: "string", hasReserve: "boolean" },

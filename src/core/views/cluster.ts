@@ -217,7 +217,7 @@ export function formatOutlook(rebalance: Rebalance, lead: string): readonly stri
   return [`${lead}${outlook.join(", ")}`, ...waits];
 }
 
-/** The share of a rebalancing that is complete, from 0 to 1. A SuperNode before 0.3.0 does not report `copied`. */
+/** The share of a rebalancing that is complete, from 0 to 1. */
 export function copiedShare({ moving, waiting, moved, copied = 0 }: Rebalance): number {
   return Math.max(moved, copied) / Math.max(1, moving + waiting + moved);
 }

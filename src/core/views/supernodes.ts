@@ -20,7 +20,6 @@ export interface SuperNodeRow {
   readonly version: string;
 }
 
-/** Empty if the SuperNode is of an older release. */
 export function superNodeRows({ supernodes = [] }: Known): readonly SuperNodeRow[] {
   return supernodes.map(({ number, address, up, leads, votes, leaving, silentMs, version }) => ({
     id: superNodeName(number),

@@ -50,7 +50,7 @@ const StoredStarts = v.looseObject({
 });
 export type StartRecord = v.InferOutput<typeof StoredStarts>;
 
-/** Release 0.6.0 keeps `origin` and the optional fields after `entries` without reading them. */
+/** Old records lack `origin`, and the optional fields after `entries`. */
 const Stored = v.looseObject({
   salt: v.string(),
   /** The process that is applying a file (lease.ts). */
@@ -87,7 +87,7 @@ const Stored = v.looseObject({
   restored: v.optional(v.looseObject({ salt: v.string(), fields: Histories })),
   /** The servers whose last start has skipped a part of their file, because it counted as an older one. */
   outdated: v.optional(v.array(v.string())),
-  /** The salts of the digests in restore-record.ts. They are here because 0.6.0 hides only this register from readers. */
+  /** The salts of the digests in restore-record.ts. */
   restoreSalts: v.optional(v.array(v.string())),
   starts: v.optional(StoredStarts),
   /** A start or `qdfs storage set` has had `--no-direct-shards` (direct-shards-offer.ts). */

@@ -76,7 +76,7 @@ export async function restoreSalt(client: Client, random: Random): Promise<strin
 }
 
 /**
- * Release 0.6.0 shows this register to every reader of the whole store, who could try out guesses at secrets. So the salts are
+ * Whoever reads this register must not be able to try out guesses at secrets. So the salts are
  * stored in the provisioning record, and only their hashes are stored here.
  */
 async function withoutSalts(client: Client, record: RestoreRecord): Promise<RestoreRecord> {

@@ -23,7 +23,7 @@ export interface KnownKey extends Caller {
   readonly secret: Secret;
   /** The name of the account that owns the key. Undefined in an open cluster. */
   readonly owner?: string;
-  /** The key's permissions. Undefined in an open cluster, or if the SuperNode is too old to report them. */
+  /** The key's permissions. Undefined in an open cluster. */
   readonly rights?: Pick<SigningKey, "role" | "prefixes" | "policies" | "untilMs"> | undefined;
   /** In an open cluster: a gateway was started with this key, whereas the others come from `qdfs key create`. */
   readonly isOfGateway?: boolean;

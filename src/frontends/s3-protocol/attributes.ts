@@ -79,7 +79,7 @@ export function originIn(headers: FileVersion["headers"]): Origin | undefined {
 /** Every ID and time that a version has had elsewhere, nearest first. */
 export function originsIn(headers: FileVersion["headers"]): readonly Origin[] {
   const nearest = originIn(headers);
-  // The CopyObject of older gateways drops only the nearest origin.
+  // An old copy may have earlier origins without a nearest one. They are those of its source.
   return nearest === undefined ? [] : [nearest, ...parseOrigins(headers[EARLIER_ORIGINS])];
 }
 

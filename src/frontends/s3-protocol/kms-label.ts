@@ -1,7 +1,6 @@
 /**
  * A version that was written with `aws:kms` has a label among its stored headers. The label changes only what gateways report.
- * It does not use the header names of S3, because it may be restored into an unencrypted cluster. Older gateways report AES256
- * for such a version, which is true as well, so the label needs no store level.
+ * It does not use the header names of S3, because it may be restored into an unencrypted cluster.
  */
 export const KMS_LABEL = { keyName: "x-qdfs-kms-key", context: "x-qdfs-kms-context" } as const;
 export const AWS_KMS = "aws:kms";

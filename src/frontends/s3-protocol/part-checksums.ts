@@ -11,7 +11,7 @@ import { algorithmOf, isChecksum } from "./checksums.ts";
 
 type Headers = FileVersion["headers"];
 
-/** The stored header with the parts' checksums, concatenated in base64. Older gateways treat it like any checksum header. */
+/** The stored header with the parts' checksums, concatenated in base64. */
 export const PART_CHECKSUMS = "x-amz-checksum-parts";
 /** A small limit, because every read fetches the header. It fits 1,000 parts with CRC32, 500 with CRC64NVME, 125 with SHA256. */
 const PART_CHECKSUMS_BYTES_MAX = 4_000;

@@ -107,7 +107,7 @@ function count<Item>(items: readonly Item[], isOnline: (item: Item) => boolean):
   return { online, offline: items.length - online, total: items.length };
 }
 
-/** Reads a DataNode's space from its metrics. An older release does not name its file system, so it counts as its own. */
+/** Reads a DataNode's space from its metrics. A DataNode that names no file system counts as having its own. */
 function spaceReportIn(text: string | undefined, node: Node): SpaceReport | undefined {
   if (text === undefined) return undefined;
   const read = (name: string): number => Number(new RegExp(`^qdfs_${name}_bytes (\\S+)$`, "m").exec(text)?.[1] ?? 0);

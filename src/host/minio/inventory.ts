@@ -17,8 +17,8 @@ export type DriveCopy = v.InferOutput<typeof DriveCopy>;
 const Details = v.object({ versionBytes: v.array(v.number()), copies: v.array(DriveCopy), hasEveryVote: v.boolean() });
 
 /**
- * The path in MinIO's directory, the checksum of `xl.meta`, and the modification time of each file of `partFilesOf`. Releases
- * before 0.8.0 wrote no details, and ignore them.
+ * The path in MinIO's directory, the checksum of `xl.meta`, and the modification time of each file of `partFilesOf`. An old
+ * inventory has no details.
  */
 export type Item = readonly [
   path: string,

@@ -21,7 +21,7 @@ const Copying = v.object({
   state: v.literal("copying"),
   /** The move was begun with a list of directories, each of which has this record. */
   isList: v.optional(v.boolean()),
-  /** The number of directories with which `--prepare` has founded the cluster. Release 0.8.0 ignores it, and copies all. */
+  /** The number of directories with which `--prepare` has founded the cluster. */
   preparedDirectories: v.optional(v.number()),
   /** The protection of the cluster that `--prepare` has founded. */
   preparedProtection: v.optional(Protection),

@@ -116,7 +116,7 @@ async function readLastIncarnations({ client, source }: Starter): Promise<readon
   return lives.slice(-2).map(({ id }) => id);
 }
 
-/** An older release, or a start that could not reach the record, may have had the declared values already. */
+/** A start that has left no record may have had the declared values already. */
 function doubtEdits(recorded: Values, declared: Values): Values {
   const edits = [...declared].filter(([name, value]) => recorded.get(name) !== value);
   return new Map([...recorded, ...edits.map(([name]) => [name, UNKNOWN] as const)]);
@@ -152,7 +152,7 @@ export async function notePublished(client: Client, runtime: Runtime, buckets: r
   if (buckets.length > 0) await updateStarts({ client, runtime }, (record) => addPublished(record, buckets));
 }
 
-/** A restore by release 0.7.0 copies the whole record, but the sources of another store are not those of this one. */
+/** A restored record may be that of another store, but the sources of another store are not those of this one. */
 function extractStarts({ map: { clusterId } }: Client, record: ProvisionRecord | undefined): StartRecord {
   const starts = record?.starts;
   return starts?.clusterId === clusterId ? starts : { clusterId, sources: [], published: starts?.published ?? [] };

@@ -173,7 +173,7 @@ function predecessorIn(
   return same ?? namesakes.findLast(({ stated }) => isRelated(stated));
 }
 
-/** The last file, if release 0.6.0 has applied it. That release does not update `files`. */
+/** The last file, if an old record lacks it in `files`. */
 function unlistedFiles({ file, entries, files = [] }: ProvisionRecord): readonly KnownFile[] {
   const isListed = files.some(({ stated }) => stated.length === entries.length && isSameValue(stated, entries));
   return isListed ? [] : [{ path: file, stated: entries, dropped: [] }];

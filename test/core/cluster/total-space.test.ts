@@ -5,7 +5,7 @@ import { totalSpaceOf } from "../../../src/core/cluster/capacity/total-space.ts"
 import { FREE_BYTES_MIN } from "../../../src/core/limits.ts";
 import { usedSpaceOf } from "../../../src/datanode/health/disk-usage.ts";
 
-/** Each place is "HOST DEVICE". A DataNode of an older release reports no device. */
+/** Each place is "HOST DEVICE". A DataNode may report no device. */
 function totalOf(places: string[], { capacityBytes = 0, inUseBytes = 500 } = {}) {
   const nodes = places.map((place, index) => {
     const [hostId, device] = place.split(" ");

@@ -1,4 +1,4 @@
-/** Objects with a client's key (SSE-C) in commands, mounts, backups and mirrors, and in the programs of 0.9.0. */
+/** Objects with a client's key (SSE-C) in commands, mounts, backups and mirrors. */
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";

@@ -38,7 +38,7 @@ test.each([
   ["a disk whose data was rebuilt", { up: [1, 2], last: { standing: Standing.REPLACED } }, { drives: { offline: 1 } }],
   ["a disk that was given up", { up: [1, 2], last: { standing: Standing.DEAD } }, { drives: { offline: 0, total: 2 } }],
   ["a shared file system", { hosts: "aab", devices: "111" }, { raw: space(200, 20) }],
-  ["DataNodes of an older release", { devices: "" }, { raw: space(300, 30) }],
+  ["DataNodes that name no file system", { devices: "" }, { raw: space(300, 30) }],
   ["a limited capacity", { capacity: 4 }, { usable: space(4, 3) }],
   ["an erasure code", { storage: { k: 2, m: 1 } }, { usable: space(200, 20) }],
 ])("MinIO's figures describe %s", (_, state, expected) => {

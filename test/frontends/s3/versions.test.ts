@@ -182,7 +182,7 @@ test.if(LONG)("a null version stays, however many versions follow it", async () 
   expect((await s3.send("GET", "/earlier/a")).text).toBe("before");
 });
 
-test("a listing reads only the heads of objects with a history, and is the same with an older SuperNode", async () => {
+test("a listing reads only the heads of objects with a history, and is the same as one that reads all heads", async () => {
   await s3.send("PUT", "/sole/one", "1", { "x-amz-storage-class": "STANDARD_IA" });
   for (const key of ["deleted", "discarded", "two"]) await idOf("PUT", `/sole/${key}`, "1");
   await list("sole");

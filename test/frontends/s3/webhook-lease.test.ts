@@ -102,14 +102,17 @@ describe("a resting gateway", () => {
     expect([waiting.places, holder.lost.aborted]).toEqual([undefined, false]);
   });
 
-  test.each([0, 2_500, 4_900, 7_500])("keeps its lease if a gateway of 0.9.0 begins to wait %d ms later", async (ms) => {
-    const holder = await holdAtRest();
-    cluster.runtime.advance(ms);
-    using _neverObjects = spyOn(Lease.prototype, "amend").mockResolvedValue();
-    const waiting = waitForLease();
-    cluster.runtime.advance(60_000);
-    expect([waiting.places, holder.lost.aborted]).toEqual([undefined, false]);
-  });
+  test.each([0, 2_500, 4_900, 7_500])(
+    "keeps its lease if a gateway that fails to object begins to wait %d ms later",
+    async (ms) => {
+      const holder = await holdAtRest();
+      cluster.runtime.advance(ms);
+      using _neverObjects = spyOn(Lease.prototype, "amend").mockResolvedValue();
+      const waiting = waitForLease();
+      cluster.runtime.advance(60_000);
+      expect([waiting.places, holder.lost.aborted]).toEqual([undefined, false]);
+    },
+  );
 
   test("that has ended is replaced after the usual 15 seconds", async () => {
     await holdAtRest();

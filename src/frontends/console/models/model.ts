@@ -222,10 +222,7 @@ export interface FileCopies {
 /** The answer to `GET /api/at-stake`. */
 export interface OverwriteCheck {
   readonly exists: boolean;
-  /**
-   * The file exists, and its content would or might be lost permanently if it were deleted or replaced. Pages of earlier releases
-   * read this field, so its name must stay.
-   */
+  /** The file exists, and its content would or might be lost permanently if it were deleted or replaced. */
   readonly isLostForGood: boolean;
 }
 

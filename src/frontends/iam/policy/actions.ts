@@ -72,9 +72,7 @@ const OF_BUCKETS = [
   "TagResource",
 ] as const;
 
-/**
- * An earlier release did not implement these actions and accepted them with any resource. Its stored policies must stay valid.
- */
+/** These actions are accepted with any resource, because stored policies that name them so must stay valid. */
 export const SERVED_LATER: readonly Action[] = ["ListenBucketNotification", "TagResource"];
 
 export type Action = (typeof OF_OBJECTS)[number] | (typeof OF_BUCKETS)[number];

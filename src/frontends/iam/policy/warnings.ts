@@ -1,6 +1,6 @@
 /**
- * Finds the parts of a policy that can never match as they are written. Such a policy is accepted, because earlier releases have
- * stored it, and whoever stores or imports it gets these warnings. Pure.
+ * Finds the parts of a policy that can never match as they are written. Such a policy is accepted, and whoever stores or
+ * imports it gets these warnings. Pure.
  */
 import { ACTIONS, type Action, isOfObjects, isRead } from "./actions.ts";
 import { ACCOUNT, assumedRoleArn, inOwnAccount, roleArn, userArn } from "./arn.ts";

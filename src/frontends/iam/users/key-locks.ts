@@ -10,7 +10,7 @@ export function limitsOn({ isEnabled, policy, expiresAtMs }: ServiceAccount): re
   return KEY_LIMITS.filter((limit) => has[limit]);
 }
 
-/** The limits that a manager has set. Version 0.3.0 changes accounts without their locks, so a lock may name a lifted limit. */
+/** The limits that a manager has set. An old lock may name a limit that has been lifted. */
 export function lockedLimits({ keyLocks = [] }: Users, account: ServiceAccount): readonly KeyLimit[] {
   const lock = findLock(keyLocks, account.accessKey);
   return limitsOn(account).filter((limit) => lock?.user === account.user && lock.limits.includes(limit));

@@ -22,7 +22,7 @@ export const MINIO_RECORDS = {
     description: v.nullish(v.string(), ""),
     expiration: v.nullish(v.string()),
     sessionPolicy: v.optional(v.unknown()),
-    // Exports of older releases have null here, unless the owner came from LDAP.
+    // Exports of an older MinIO have null here, unless the owner came from LDAP.
     claims: v.optional(v.nullable(v.record(v.string(), v.unknown())), {}),
   }),
   userPolicies: Mapping,

@@ -48,7 +48,6 @@ export function storedSignIns(
   account: AccessKey | undefined,
   random: Random,
 ): StoredValue<readonly RecentSignIn[]> {
-  // The DataNodes of release 0.5.0 let every token for "/" read this register.
   const key = account && Buffer.from(hkdfSync("sha256", account.secretKey, "", "qdfs sign-ins", 32));
   return new StoredValue(client, SIGN_INS, {
     encode(entries) {

@@ -18,7 +18,7 @@ const SOURCE = "x-amz-copy-source";
 
 /**
  * The key of the object that a client means. An object, version or upload that is stored with the slash keeps its key: it may be
- * from the bucket's past, a restore or an older gateway, and a client that has listed it must not reach another object.
+ * from the bucket's past or a restore, and a client that has listed it must not reach another object.
  */
 export async function resolveKey({ gateway }: Owners, target: Target, uploadId?: string): Promise<string> {
   const { bucket, key } = target;

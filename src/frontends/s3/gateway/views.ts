@@ -85,7 +85,7 @@ export class Views {
     return (parseViewName(name) && (await this.#viewNamed(name)))?.bucket ?? name;
   }
 
-  /** Earlier releases allowed buckets with such names, and these stay what they are. */
+  /** An old store may have a bucket with such a name, which stays what it is. */
   async #viewNamed(name: string): Promise<View | undefined> {
     if (!isViewName(name) || (await this.#existing.get(name, () => this.#exists(name)))) return undefined;
     const view = parseViewName(name);

@@ -19,10 +19,7 @@ import { json, StoredValue } from "../../buckets/stored-value.ts";
 /** If the register has no room for all refused objects, it keeps this many of each bucket, for `qdfs doctor`. */
 const EXAMPLES_MAX = 3;
 
-/**
- * A resting gateway skips a renewal only if the last one is younger than this, so it skips every other one. It must not skip
- * more, because a gateway before release 0.10.0 waits without objecting, and takes over after LEASE_TIMEOUT_MS.
- */
+/** A resting gateway skips a renewal only if the last one is younger than this, so it skips every other one. */
 const RESTING_SKIP_MS = 1.5 * LEASE_RENEW_MS;
 
 interface Stored {

@@ -1,7 +1,4 @@
-/**
- * Facts about a generation that a restore may ignore. They are stored inside `settings.users`, because that is the only part
- * of a generation in which 0.5.0 accepts an unknown field.
- */
+/** Facts about a generation that a restore may ignore. They are stored inside `settings.users`, which may have unknown fields. */
 import * as v from "valibot";
 import type { Generation } from "./records.ts";
 

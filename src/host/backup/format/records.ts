@@ -76,7 +76,7 @@ const ListReference = v.strictObject({
   first: FilePath,
   last: FilePath,
   lines: Count,
-  /** Some versions are encrypted with a client's key. Releases up to 0.9.0 do not know this field, and refuse the generation. */
+  /** Some versions are encrypted with a client's key. */
   hasCustomerKeys: v.optional(v.literal(true)),
   /** The size and the hash are those of the stored file. */
   sizeBytes: Count,

@@ -1,7 +1,4 @@
-/**
- * The file in which a backup remembers what to keep. It is not a part of the generations, because 0.5.0 refuses unknown fields
- * there, but ignores unknown files.
- */
+/** The file in which a backup remembers what to keep. */
 
 import * as v from "valibot";
 import { codeOf } from "../../../core/base/errors.ts";

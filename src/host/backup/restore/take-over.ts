@@ -24,7 +24,7 @@ const FINISHED_PATHS_MAX = 2_000;
 export async function awaitsTakeOver(client: Client, { backup, generation }: Source, record: RestoreRecord): Promise<boolean> {
   const { clusterId } = client.map;
   if (generation.clusterId === clusterId || record.hasTakenOver) return false;
-  // Earlier releases did not record `--adopt`, but the backup shows it.
+  // An old record lacks `--adopt`, but the backup shows it.
   const newest = (await backup.generationNames()).at(-1);
   if (newest === undefined || newest === generation.name) return true;
   try {

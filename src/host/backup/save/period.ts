@@ -26,7 +26,7 @@ export function impliedPeriod({ remembered, defaultKeepMs, adopts, records, targ
   if (adopts || remembered === "lost") return remembered;
   // Another schedule may mean this target under another name, such as its path in a container.
   const periods = (own === undefined ? scheduled : [own]).map(({ schedule }) => schedule?.keepMs);
-  if (periods.includes(undefined)) return undefined; // a server of 0.5.0 does not record its period
+  if (periods.includes(undefined)) return undefined; // an old record lacks the period
   return Math.max(own === undefined ? defaultKeepMs : 0, ...periods.map((keepMs) => keepMs ?? defaultKeepMs));
 }
 

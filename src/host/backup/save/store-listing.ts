@@ -15,7 +15,7 @@ const PAGE_NAMES = 2_000;
 export interface ListedFile {
   readonly entry: NameEntry;
   readonly periods: Periods;
-  /** Empty if the file has changed during the run, or the SuperNode is too old for stamps. The next run then reads it again. */
+  /** Empty if the file has changed during the run. The next run then reads it again. */
   readonly stamp: string;
   readonly rewind: Rewind;
 }

@@ -1,4 +1,4 @@
-/** The provisioning record in a backup. It is stored inside `settings.users`, where earlier releases ignore unknown fields. */
+/** The provisioning record in a backup. It is stored inside `settings.users`. */
 
 import { basename } from "node:path";
 import * as v from "valibot";

@@ -7,7 +7,7 @@ import type { SavedSettings } from "./saved-settings.ts";
 
 const WithStarts = v.object({ starts: v.object({ published: v.array(v.string()) }) });
 
-/** The field for `settings.users`, where earlier releases ignore it. It is missing if no start has recorded its buckets. */
+/** The field for `settings.users`. It is missing if no start has recorded its buckets. */
 export async function readStartsToSave(client: Client): Promise<Partial<v.InferOutput<typeof WithStarts>>> {
   const { sources, published } = await readStartRecord(client);
   return sources.some(({ topic }) => topic === "buckets") ? { starts: { published } } : {};

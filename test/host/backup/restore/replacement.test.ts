@@ -237,7 +237,7 @@ test.if(LONG)("--adopt with --accept gives up an unfinished restore", async () =
   expect(await unfinishedRestores(store.client)).toEqual([]);
 });
 
-test("the register of restores, which 0.6.0 shows to readers, holds no salt", async () => {
+test("the register of restores holds no salt", async () => {
   await using lost = await startProvisioned();
   await using store = await startProvisioned();
   await lost.start(USERS);

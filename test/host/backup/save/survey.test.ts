@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
 import { needsAttention } from "../../../../src/core/cluster/health/backup-status.ts";
 import { backupFindings } from "../../../../src/core/doctor/store-backups.ts";
-import { readTarget, recordBackupRun } from "../../../../src/frontends/buckets/backup-runs.ts";
+import { backupRuns, recordBackupRun } from "../../../../src/frontends/buckets/backup-runs.ts";
 import { readBackups } from "../../../../src/frontends/buckets/backup-status.ts";
 import { ArchivedFile } from "../../../../src/host/backup/target/target.ts";
 import { openSite } from "./site.ts";
@@ -82,13 +82,15 @@ test("the doctor keeps findings across a failed run, and tells vanished generati
   expect(await after({ newest: { backupId: "b", number: 3 } })).toEqual(["backup-damaged"]);
 });
 
-test("the doctor shows unknown rules, which are stored where servers of 0.6.0 raise no alert for them", async () => {
+test("the doctor shows unknown rules, also those that an old record has in its notes, until a run finds none", async () => {
   const { client, runtime, until } = await openSite();
-  for (const findings of [[{ kind: "backup-rules-unknown", what: "unknown" }], []]) {
-    const [startedAtMs, newest] = [runtime.clock.wallMs(), { backupId: "a", number: 2 - findings.length }];
+  const [unknown, nowMs] = [[{ kind: "backup-rules-unknown", what: "unknown" }], runtime.clock.wallMs()];
+  await until(backupRuns(client).update(() => [{ target: "s3://safe", ranAtMs: nowMs, successAtMs: nowMs, notes: unknown }]));
+  expect(await until(readBackups(client, nowMs))).toMatchObject([{ findings: unknown }]);
+  for (const [number, findings] of [[], unknown, []].entries()) {
+    const [startedAtMs, newest] = [runtime.clock.wallMs(), { backupId: "a", number: number + 1 }];
     await until(recordBackupRun(client, runtime, { target: "s3://safe", startedAtMs, newest, findings }));
     expect(await until(readBackups(client, startedAtMs))).toMatchObject([{ findings }]);
-    expect((await until(readTarget(client, "s3://safe"))).findings).toEqual([]);
   }
 });
 
