@@ -3,7 +3,7 @@
 image:
   # In a clone, set this to where you have pushed the image. The packaged chart of a release names that release's image.
   repository: qdfs
-  # Empty: the version of the chart. An older image lacks the command that applies the key and the buckets.
+  # Empty: the version of the chart, whose scripts need an image of that version.
   tag: ""
   pullPolicy: IfNotPresent
   # Names of Secrets.
@@ -24,6 +24,7 @@ provision:
 
 # The root key, for all buckets, their policies and the users. If none is given, the one in force stays, or one is generated.
 s3:
+  # Helm keeps these two in the history of the release. Give them in a file of values: other users can see the arguments of --set.
   accessKey: ""
   secretKey: ""
   # Or a Secret of yours. Its entry "buckets", if it has one, lists more buckets, separated by commas.

@@ -145,7 +145,6 @@ test.if(process.platform === "linux")("only a new installation opens the buckets
     echo QDFS_RECOVERY_KEY=key QDFS_ADMIN_TOKEN=token >data/secrets
     load() { echo token; }
     store() { :; }
-    source_flag() { echo --source=chart; }
     qdfs() { echo "$*" >&2; }
     log_in; provision_buckets; rm state/buckets; log_in; provision_buckets`;
   const script = readFileSync(join(ROOT, "deploy/helm/scripts/setup.sh"), "utf8")

@@ -75,8 +75,10 @@ export class Container implements AsyncDisposable {
   readonly #id = uniqueName();
   readonly #runc: readonly string[];
   readonly process: RunningProcess;
+  readonly rootfs: string;
 
   constructor(scratch: string, options: ContainerOptions) {
+    this.rootfs = options.rootfs;
     const bundle = mkdtempSync(join(scratch, "bundle-"));
     this.#runc = ["runc", "--root", join(bundle, "state")];
     run(["runc", "spec"], bundle);

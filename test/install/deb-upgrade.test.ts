@@ -49,15 +49,20 @@ describe.if(canRun)("the Debian package", () => {
     await buildDeb(builtBinary(), "all", join(packages, "new.deb"), newDir());
   });
 
-  test.each([RELEASE_0_3_0, RELEASE_0_4_0])(
-    "keeps edited settings of $commit through an upgrade and a rollback",
-    ({ commit }) => {
-      packRelease(commit);
-      const lastLines = inOverlay(`${INSTALL} /mnt/old.deb; echo '# mine' | tee -a ${FILES} >&2
-      for package in new old; do ${INSTALL} /mnt/$package.deb; tail -qn 1 ${FILES}; done`);
-      expect(lastLines).toBe("# mine\n".repeat(4));
-    },
-  );
+  test.each([RELEASE_0_3_0, RELEASE_0_4_0])("keeps edited settings of $commit through an upgrade", ({ commit }) => {
+    packRelease(commit);
+    const lastLines = inOverlay(`${INSTALL} /mnt/old.deb; echo '# mine' | tee -a ${FILES} >&2
+      ${INSTALL} /mnt/new.deb; tail -qn 1 ${FILES}`);
+    expect(lastLines).toBe("# mine\n".repeat(2));
+  });
+
+  test("creates a private file for variables, closes one that others could read, and purges it only if it is empty", () => {
+    const [file, purge] = ["/etc/default/qdfs", "dpkg >&2 --no-triggers --purge qdfs"];
+    const output = inOverlay(`${INSTALL} /mnt/new.deb; stat -c '%a %U' ${file}; ${purge}; test ! -e ${file}
+      echo MINIO_ROOT_PASSWORD=mine > ${file}; chmod 644 ${file}
+      ${INSTALL} /mnt/new.deb; stat -c %a ${file}; ${purge}; cat ${file}`);
+    expect(output).toBe("600 root\n640\nMINIO_ROOT_PASSWORD=mine\n");
+  });
 
   test("creates server.toml at the first installation, and removes it at a purge", () => {
     const output = inOverlay(

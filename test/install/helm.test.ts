@@ -9,11 +9,13 @@ import { join } from "node:path";
 import { VERSION } from "../../src/core/base/version.ts";
 import { ROOT } from "../../src/tools/repository.ts";
 import { LONG } from "../support/long.ts";
+import { RELEASE_0_10_0, releaseOf } from "../support/old-release.ts";
 import { Network, unpackImage } from "./containers.ts";
 import { ControlPlane } from "./control-plane.ts";
 import { deletePods } from "./delete-pods.ts";
-import { imageArchive } from "./image-archive.ts";
-import { decoded, PodRunner } from "./pod-runner.ts";
+import { deriveRootfs, imageArchive } from "./image-archive.ts";
+import { decoded, type Image, PodRunner } from "./pod-runner.ts";
+import { RecordedLoad } from "./recorded-load.ts";
 import { type Bucket, block, eventually, getObjects, putObjects, RunningProcess } from "./shell.ts";
 
 const BASE = "/api/v1/namespaces/storage";
@@ -21,7 +23,7 @@ const SUPERNODE = "qdfs-supernode-0";
 const SUPERNODES = [SUPERNODE, "qdfs-supernode-1", "qdfs-supernode-2"];
 const DATANODES = ["qdfs-datanode-0", "qdfs-datanode-1", "qdfs-datanode-2"];
 /** Every pod gets an address of its own. */
-const PODS_MAX = 98;
+const PODS_MAX = 120;
 
 const guide = (name: string) => block("docs/operations/kubernetes.md", name);
 
@@ -213,10 +215,11 @@ describe.if(LONG)("the Helm chart", () => {
 
   describe("in a cluster", () => {
     let recoveryKey: string;
+    let image: Image;
 
     beforeAll(async () => {
       scratch = realpathSync(mkdtempSync(join(tmpdir(), "qdfs-helm-")));
-      const image = unpackImage(await imageArchive(directory()), directory());
+      image = unpackImage(await imageArchive(directory()), directory());
       network = new Network(PODS_MAX);
       plane = new ControlPlane(directory(), network, tools);
       await plane.start();
@@ -512,14 +515,15 @@ describe.if(LONG)("the Helm chart", () => {
       const upgrade = "helm upgrade qdfs deploy/helm --namespace storage --reuse-values --wait --set";
       await plane.run(`${upgrade} gateway.replicas=1`);
       await plane.run(guide("provision"));
+      const secretKey = decoded(await plane.call("GET", `${BASE}/secrets/store-users`)).gallery.trim();
       const asGallery = async (path: string) => ({
         ...(await placesOf(path))[0],
         accessKey: "gallery",
-        secretKey: "GALLERY_SECRET",
+        secretKey,
       });
       await eventually(async () => await network.run(putObjects(await asGallery("albums"))));
       await expect(network.run(putObjects(await asGallery("photos")))).rejects.toThrow("403");
-      expect(runner.logs() + (await plane.run("helm get all qdfs -n storage"))).not.toContain("GALLERY_SECRET");
+      expect(runner.logs() + (await plane.run("helm get all qdfs -n storage"))).not.toContain(secretKey);
 
       await qdfs("bucket set albums --quota 7GiB");
       await kubectl(`delete pod ${SUPERNODE}`);
@@ -531,6 +535,38 @@ describe.if(LONG)("the Helm chart", () => {
       await eventually(async () => expect(runner.logs()).toContain("qouta"));
       await kubectl(`patch secret qdfs-gateway -p '{"data":{"token":null}}'`);
       await eventually(async () => expect((await secret("gateway")).token).toStartWith("qdfs1-"));
+    });
+
+    step("an upgrade from 0.10.0 finishes by itself under load, with a linearizable history and the same secrets", async () => {
+      const { commit } = RELEASE_0_10_0;
+      const rootfs = deriveRootfs(image.rootfs, { commit, executable: releaseOf(commit) }, directory());
+      runner.images.set("0.10.0", { ...image, rootfs });
+      const oldChart = join(directory(), "chart.tgz");
+      await plane.run(`git archive --prefix=qdfs/ -o ${oldChart} ${commit}:deploy/helm`);
+      await plane.run(`${guide("uninstall").trim()} --ignore-not-found\n${guide("purge")}`);
+      await eventually(async () => expect(await pods()).toEqual([]));
+      // Here no DNS server caches anything.
+      await plane.run(`${guide("install").trim().replace("deploy/helm", oldChart)} --set datanode.readyAfterSeconds=10`);
+      const versions = async () => (await status()).nodes.map(({ version }) => version.split(" ")[0]);
+      expect(await versions()).toEqual(Array(3).fill("0.10.0"));
+      const lasting = async () => (await Promise.all(["admin", "recovery", "gateway", "s3"].map(secret))).map(Object.values);
+      const before = await lasting();
+
+      const load = new RecordedLoad(
+        (commands) => network.run(commands),
+        () => placesOf("photos/load"),
+      );
+      await load.during(async () => {
+        await load.untilMorePuts();
+        await plane.run(guide("upgrade"));
+        await load.untilMorePuts();
+      });
+      await untilOk(3);
+      await untilThree();
+      expect(await versions()).toEqual(Array(3).fill(VERSION));
+      await eventually(async () => expect((await pods()).filter(({ metadata }) => metadata.deletionTimestamp)).toEqual([]));
+      expect(await load.check()).toMatchObject({ verdict: "ok" });
+      expect(await lasting()).toEqual(before);
     });
   });
 });

@@ -1,5 +1,5 @@
 /** The images for the tests of the chart. QDFS_RELEASE=DIR takes the image of an existing release instead of building one. */
-import { copyFileSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { VERSION } from "../../src/core/base/version.ts";
 import { buildImage } from "../../src/tools/release/image.ts";
@@ -41,4 +41,15 @@ export function deriveImage(archive: string, { version, commit, executable }: Pr
   writeFileSync(path(manifest.Config), JSON.stringify({ ...config, history: undefined }));
   writeFileSync(path("manifest.json"), JSON.stringify([manifest]));
   run(["tar", "-cf", outfile, "manifest.json", manifest.Config, ...manifest.Layers], dir.path);
+}
+
+/** Like `deriveImage`, for an image that is unpacked. The new root file system shares all other files with it. */
+export function deriveRootfs(rootfs: string, { commit, executable }: Omit<Programs, "version">, target: string): string {
+  run(["cp", "-al", `${rootfs}/.`, target]);
+  const bin = join(target, "usr/local/bin");
+  rmSync(bin, { recursive: true });
+  mkdirSync(bin);
+  run(["sh", "-ec", 'git archive "$0:deploy/image" | tar -x -C "$1"', commit, bin], ROOT);
+  copyFileSync(executable, join(bin, "qdfs"));
+  return target;
 }

@@ -28,10 +28,12 @@ import { ROOT } from "../../src/tools/repository.ts";
 import { run } from "../../src/tools/run-command.ts";
 import { MinioWriter } from "../host/minio/writer.ts";
 import { LONG } from "../support/long.ts";
+import { RELEASE_0_10_0, releaseOf } from "../support/old-release.ts";
 import { chunkRoutes } from "./chunk-routes.ts";
 import { Container, type ContainerOptions, Network, unpackImage } from "./containers.ts";
 import { DockerEngine } from "./docker.ts";
 import { PODMAN_UID, RootlessPodman } from "./podman.ts";
+import { RecordedLoad } from "./recorded-load.ts";
 import { bash, block, eventually, get, getObjects, put, putObject, putObjects, RunningProcess } from "./shell.ts";
 import { commitSources, expectCommandWorks, KEY, User } from "./user.ts";
 
@@ -175,6 +177,8 @@ describe.if(LONG)("installation", () => {
       await eventually(() => network.run(putObjects(bucket)));
       expect(await chunkRoutes(network, bucket, scratch)).toEqual({ put: "file", get: "file" });
       expect(await server.run("journalctl")).not.toContain(key.secretKey);
+      await server.run("runuser -u qdfs -- qdfs ls /photos");
+      await expect(server.run("runuser -u nobody -- qdfs ls /photos")).rejects.toThrow("--allow-other");
 
       await server.run(block("docs/operations/backup.md", "packaged-backup"));
       await eventually(async () => expect(await server.run("qdfs doctor")).toContain("daily at 03:00: the last success"));
@@ -263,6 +267,44 @@ describe.if(LONG)("installation", () => {
       await second.run(runbook("replace-machine").replace("node2", "10.0.0.3"));
       await first.stop("KILL");
       await eventually(() => network.run(getObjects(bucketAt(3))));
+    });
+
+    test("upgrades a cluster of 0.10.0 under load, one server after the other, with nothing but the package", async () => {
+      using network = new Network(3);
+      await using first = await boot(network, 1, await freshRoot());
+      await using second = await boot(network, 2, await freshRoot());
+      await using third = await boot(network, 3, await freshRoot());
+      const servers = [first, second, third];
+      const old = join(directory(), "old");
+      const { commit } = RELEASE_0_10_0;
+      const repack = `dpkg-deb -R ${await release()}/qdfs_${VERSION}_amd64.deb ${old}; cp ${releaseOf(commit)} ${old}/usr/bin/qdfs
+        for script in postinst prerm postrm; do git show ${commit}:deploy/debian/$script > ${old}/DEBIAN/$script; done
+        sed -i 's/^Version: .*/Version: 0.10.0/' ${old}/DEBIAN/control; dpkg-deb -Znone -b ${old} ${old}.deb`;
+      await new RunningProcess(bash(repack), { cwd: ROOT }).ok();
+      const secret = run([releaseOf(commit), "secret"]).trim();
+      for (const server of servers) {
+        run(["cp", `${old}.deb`, join(server.rootfs, "root")]);
+        await server.run(`dpkg -i /root/old.deb\n${guide("secret").replace("qdfs secret", `echo ${secret}`)}${guide("servers")}`);
+      }
+      const secrets = await eventually(() => first.run("cat /var/lib/qdfs/server-secrets"));
+      const key = { accessKey: variable(secrets, "QDFS_S3_ACCESS_KEY"), secretKey: variable(secrets, "QDFS_S3_SECRET_KEY") };
+      await second.run("qdfs bucket create photos --wait 2m");
+
+      const places = [1, 2, 3].map((host) => ({ url: `http://10.0.0.${host}:9000/photos`, ...key }));
+      const load = new RecordedLoad(
+        (commands) => network.run(commands),
+        async () => places,
+      );
+      await load.during(async () => {
+        await load.untilMorePuts();
+        for (const server of servers) await server.run(guide("package"), "/release");
+        await eventually(() => first.run("qdfs doctor"));
+        for (const place of places) await eventually(() => network.run(putObjects(place)));
+        await load.untilMorePuts();
+      });
+      expect(await load.check()).toMatchObject({ verdict: "ok" });
+      const { nodes } = JSON.parse(await third.run("qdfs status --json"));
+      expect(nodes.map(({ version }) => version.split(" ")[0])).toEqual(Array(3).fill(VERSION));
     });
 
     test("makes a cluster of three servers, which survives the failures of the runbooks", async () => {
@@ -419,7 +461,8 @@ describe.if(LONG)("installation", () => {
       using network = new Network(1);
       await using docker = new DockerEngine(tools, directory(), network.pathOf(1));
       await loadImage(docker);
-      const compose = `docker-compose -p app -f ${examples()[0]}`;
+      const secrets = "ROOT_SECRET=secret-of-the-root APP_SECRET=secret-of-the-app REPORTS_SECRET=secret-of-the-reports";
+      const compose = `${secrets} docker-compose -p app -f ${examples()[0]}`;
       const as = (accessKey: string, secretKey: string) => (name: string) => ({
         url: `http://127.0.0.1:9000/${name}`,
         accessKey,
@@ -457,7 +500,8 @@ describe.if(LONG)("installation", () => {
       run([join(tools, "actionlint"), workflow]);
       const { s3 } = Bun.YAML.parse(readFileSync(workflow, "utf8")).jobs.test.services;
       using network = new Network(1);
-      await using container = await start(network, { environment: s3.env, volumes: { "/data": await namedVolume() } });
+      const environment = { ...s3.env, MINIO_ROOT_PASSWORD: KEY.secretKey };
+      await using container = await start(network, { environment, volumes: { "/data": await namedVolume() } });
       await healthy(container);
       for (const _ of ["first", "repeated"]) expect(await container.run(block(page, "set-up"))).toContain("uploads/");
       expect(container.process.stdout).toContain("\nAPI: http://127.0.0.1:9000\n");

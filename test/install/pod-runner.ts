@@ -4,7 +4,6 @@
  */
 import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Exit } from "../../src/core/base/errors.ts";
 import { Container, type Network } from "./containers.ts";
 import { API, type ControlPlane } from "./control-plane.ts";
 
@@ -22,6 +21,8 @@ export class PodRunner implements AsyncDisposable {
   readonly held = new Set<string>();
   /** Containers that have ended by themselves, liveness probes that would have ended one, and failures of this class. */
   readonly troubles: string[] = [];
+  /** The images of other versions, by their tags. */
+  readonly images = new Map<string, Image>();
   /** The newest container of each name, as in `qdfs-datanode-0/datanode`. */
   readonly containers = new Map<string, Container>();
   readonly #all: [string, Container][] = [];
@@ -150,15 +151,12 @@ export class PodRunner implements AsyncDisposable {
       const running = [];
       for (const spec of pod.spec.containers) running.push({ spec, state: await start(spec), prober: new Prober(spec, ip) });
       for (let wasReady: boolean | undefined; ; await tick()) {
-        for (const one of running) {
-          const { spec, state, prober } = one;
+        for (const { spec, state, prober } of running) {
           if (state.exit !== undefined && pod.spec.restartPolicy === "Never") {
             await report({ phase: state.exit === 0 ? "Succeeded" : "Failed" });
             while (state.exit === 0) await tick();
           }
-          // In an upgrade, the SuperNode can go away just when a gateway starts.
-          if (state.exit === Exit.UNAVAILABLE && !prober.hasStarted) one.state = await start(spec);
-          else if (state.exit !== undefined) throw new Error(`${spec.name} has ended with ${state.exit}`);
+          if (state.exit !== undefined) throw new Error(`${spec.name} has ended with ${state.exit}`);
           await prober.probe(this.#network, this.containers.get(`${name}/${spec.name}`));
         }
         const isReady = running.every(({ prober }) => prober.isReady);
@@ -237,7 +235,7 @@ export class PodRunner implements AsyncDisposable {
   }
 
   #start(pod, spec, host: number, paths: Record<string, string>): Container {
-    const { rootfs, config } = this.#image;
+    const { rootfs, config } = this.images.get(spec.image.split(":").at(-1)) ?? this.#image;
     const { runAsUser, runAsGroup } = pod.spec.securityContext;
     const mounts = (spec.volumeMounts ?? []).map(({ mountPath, name }) => [mountPath, paths[name]]);
     const container = new Container(this.#directory, {

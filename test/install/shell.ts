@@ -86,7 +86,7 @@ export interface Bucket {
   readonly sessionToken?: string;
 }
 
-function curl({ accessKey, secretKey, sessionToken }: Bucket): string {
+export function curl({ accessKey, secretKey, sessionToken }: Bucket): string {
   const signed = `--aws-sigv4 aws:amz:us-east-1:s3 -u '${accessKey}:${secretKey}' -H x-amz-content-sha256:UNSIGNED-PAYLOAD`;
   const token = sessionToken === undefined ? "" : ` -H x-amz-security-token:${sessionToken}`;
   return `curl -sS --fail-with-body --noproxy '*' --max-time 60 ${signed}${token}`;

@@ -60,13 +60,6 @@ digest() { printf '%s\n' "$(</state/first-token)" "$@" | sha256sum | cut -c -64;
 
 random_hex() { head -c 32 /dev/urandom | sha256sum | cut -c "-$1"; }
 
-# Prints the flag with which qdfs applies only what was edited. Images before 0.8.0 lack it.
-source_flag() {
-  local help
-  help=$(qdfs provision --help)
-  [[ $help != *--source* ]] || echo --source=chart
-}
-
 # apply STEP VALUE ARGUMENT…: the step is repeated until the store has recorded the value, so that it can recognize the next edit.
 apply() {
   local json
@@ -122,11 +115,10 @@ renew_join_token() {
 }
 
 apply_quorum() {
-  local quorum flag
+  local quorum
   quorum=$(</config/quorum)
   is_applied quorum "$quorum" && return
-  flag=$(source_flag)
-  apply quorum "$quorum" quorum set "$quorum" --no-wait ${flag:+"$flag"}
+  apply quorum "$quorum" quorum set "$quorum" --no-wait --source=chart
 }
 
 # check_revoked ACCESS_KEY DIGEST: prints "yes" if this root key was in force before, and no longer is.
@@ -172,11 +164,10 @@ provision_key() {
 # A restart of the pod must not undo an administrator's later changes, so only changed declarations are applied.
 provision_tables() {
   [ -e /config/provision.json ] || return 0
-  local wanted flag
+  local wanted
   wanted=$(shopt -s nullglob && sha256sum /config/provision.json /provision/*)
   is_applied tables "$wanted" && return
-  flag=$(source_flag)
-  if qdfs provision /config/provision.json --if-changed ${flag:+"$flag"} "${PATIENCE[@]}"; then
+  if qdfs provision /config/provision.json --if-changed --source=chart "${PATIENCE[@]}"; then
     note_applied tables "$wanted"
   else
     # A mistake holds up a new installation. It must not deny a token to the gateways of a store that has served before.
@@ -185,20 +176,15 @@ provision_tables() {
 }
 
 provision_buckets() {
-  local wanted buckets flag
+  local wanted buckets
   wanted=$(</config/buckets)
   if [ -e /given/buckets ]; then wanted+=,$(</given/buckets); fi
   is_applied buckets "$wanted" && return
   read -ra buckets < <(printf '%s\n' "${wanted//[,$'\r\n']/ }")
-  flag=$(source_flag)
-  # In a new cluster, an existing bucket comes from the tables, and nobody has closed it. Without the flag, qdfs opens it.
+  # In a new cluster, an existing bucket comes from the tables, and nobody has closed it. Without --source, qdfs opens it.
   if [[ -e /state/is-new && -n ${buckets[*]} ]]; then qdfs provision "${buckets[@]/#/--bucket=}" "${PATIENCE[@]}"; fi
   rm -f /state/is-new
-  if [ -z "$flag${buckets[*]}" ]; then
-    note_applied buckets "$wanted"
-  else
-    apply buckets "$wanted" provision "${buckets[@]/#/--bucket=}" ${flag:+"$flag"}
-  fi
+  apply buckets "$wanted" provision "${buckets[@]/#/--bucket=}" --source=chart
 }
 
 # The name is a random one, because gateways may still be running with a token that the Secret has lost.

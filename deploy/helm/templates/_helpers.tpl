@@ -160,7 +160,8 @@ livenessProbe:
 
 {{/*
 A server may wait for its keys or check its database before it listens, so it gets an hour for that. From then on /healthz
-answers whatever it waits for or copies, so nothing that only takes long is killed. /readyz answers once it serves. Takes the
+answers whatever it waits for or copies, so nothing that only takes long is killed. /readyz answers once it serves, also while
+its peers run another store level and refuse it, because Kubernetes upgrades the next pod only when this one is ready. Takes the
 seconds for which it must have served before it is ready.
 */}}
 {{- define "qdfs.probes" -}}

@@ -47,13 +47,10 @@ spec:
       containers:
         - name: gateway
           {{- include "qdfs.container" . | nindent 10 }}
-          command: [tini, --, bash, -c]
-          # A gateway gets the S3 keys from a SuperNode. Without one it would end, and be restarted after ever longer pauses.
-          args:
-            - >-
-              until bash /config/any-ready.sh "$(</config/supernodes)"; do sleep 2; done;
-              QDFS_SUPERNODE="${QDFS_SUPERNODE%@*}@$(</config/supernodes)" exec qdfs s3
-              {{- if $oidc.providers }} --oidc /config/oidc.toml{{ end }}
+          command: [tini, -g, --, bash, /config/gateway.sh]
+          {{- if $oidc.providers }}
+          args: [--oidc, /config/oidc.toml]
+          {{- end }}
           env:
             # The container does not start until this entry exists. By then, so do the buckets and the S3 key.
             - { name: QDFS_SUPERNODE, valueFrom: { secretKeyRef: { name: {{ $name }}-gateway, key: token } } }

@@ -1,6 +1,6 @@
 {{- $name := include "qdfs.name" . -}}
 {{- $filled := list "admin" "recovery" "join" "gateway" "s3" -}}
-# These Secrets are empty here, and setup.sh fills them. So no upgrade or rollback has a value to change, and Helm stores none.
+# These Secrets are empty here, and setup.sh fills them. So no upgrade has a value to change, and Helm stores none.
 # Like the volumes, they outlast the release.
 {{- range $filled }}
 ---
