@@ -79,7 +79,7 @@ type Special = "mutate a webhook" | "settle anew" | "confirm and share";
 export type RequestKind = keyof typeof REQUESTS;
 
 /** Advice for callers who have no token, or a revoked or invalid one. */
-export const LOGIN_ADVICE = "Log in with a token: qdfs login TOKEN. An administrator gets one from qdfs token create";
+export const LOGIN_ADVICE = "Log in with a token: qdfs login. An administrator gets one from qdfs token create";
 
 /** Requests about a chunk. Its owners are registers of files. */
 const CHUNKS = { store: EDITORS, read: READERS } as const;

@@ -74,10 +74,11 @@ export function superNodeStart(address: string): string {
  * The command that starts a DataNode again. Without --existing, an empty directory would join as another DataNode, although the
  * disk may just not be mounted. Without its zone and weight, data would move.
  */
-export function nodeStart(map: ObservedMap, number: NodeNumber, { to = map.supernodes, dataDir = "" } = {}): string {
+export function nodeStart(map: ObservedMap, number: NodeNumber, { withToken = false, dataDir = "" } = {}): string {
+  const cluster = withToken ? ["--supernode-file", "TOKEN_FILE"] : ["--supernode", map.supernodes.join(",")];
   const { grpc, zone, weight } = nodeOf(map, number);
   const place = [...(zone === "" ? [] : ["--zone", zone]), ...(weight === 1 || map.weightsBySize ? [] : ["--weight", weight])];
-  return shellCommand`qdfs datanode ${listeningAt(grpc)} --data ${dataDir || "DIR"} --existing ${place} --supernode ${to.join(",")}`;
+  return shellCommand`qdfs datanode ${listeningAt(grpc)} --data ${dataDir || "DIR"} --existing ${place} ${cluster}`;
 }
 
 function listeningAt(address: string): readonly string[] {

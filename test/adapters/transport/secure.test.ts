@@ -138,7 +138,7 @@ describe("a server of a secure cluster", () => {
 
   test("sends somebody without credentials to the login, at once", async () => {
     const { address, http, seen } = await serve(await cluster.gate("dn-1"));
-    const told = saying("ACCESS_DENIED: this cluster is secure. Log in with a token: qdfs login TOKEN.");
+    const told = saying("ACCESS_DENIED: this cluster is secure. Log in with a token: qdfs login.");
     for (const known of [address, http.address])
       expect(await outcomes({ address: known, http: http.address })).toMatchObject({ session: told, control: told });
     expect(seen.asked).toBe(0);

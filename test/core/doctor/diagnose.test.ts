@@ -124,8 +124,8 @@ describe("a cluster that is becoming secure", () => {
 
   test("first needs keys for its DataNodes, then tokens for its clients, then one command", () => {
     expect(insecure([2], [])).toMatchObject({ severity: "note", examples: ["dn-2 has no keys yet, or is down"] });
-    expect(insecure([2], []).fix).toEqual([expect.stringMatching(/^qdfs datanode .* --supernode TOKEN {3}# dn-2;/)]);
-    expect(insecure([], ["10.0.0.5"]).fix).toEqual([expect.stringMatching(/^qdfs login TOKEN/), "qdfs security secure"]);
+    expect(insecure([2], []).fix).toEqual([expect.stringMatching(/^qdfs datanode .* --supernode-file TOKEN_FILE {3}# dn-2;/)]);
+    expect(insecure([], ["10.0.0.5"]).fix).toEqual([expect.stringMatching(/^qdfs login {3}#/), "qdfs security secure"]);
     expect(insecure([], []).fix).toEqual(["qdfs security secure"]);
   });
 });
