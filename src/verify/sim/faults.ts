@@ -14,6 +14,7 @@ import { StripeFaults } from "./stripe-faults.ts";
 import { SuperNodeFaults } from "./supernode-faults.ts";
 import { VoterFaults, type VoterFaultsParts } from "./supernodes/voter-faults.ts";
 import type { Trace } from "./trace.ts";
+import { Upgrades } from "./upgrades.ts";
 import type { Violations } from "./violation.ts";
 
 /** After these, a SuperNode may have to recover its map, or may know an older one. */
@@ -35,6 +36,7 @@ export class Faults {
   readonly #departures: Departures;
   readonly #processes: ProcessFaults;
   readonly #disks: DiskFaults;
+  readonly #upgrades: Upgrades;
   readonly #members: MemberFaults;
   readonly superNode: SuperNodeFaults;
   readonly voters: VoterFaults;
@@ -83,7 +85,9 @@ export class Faults {
     });
     this.#members = new MemberFaults(cluster, trace, processes, departures, this.#disks);
     this.voters = new VoterFaults({ ...several, cluster, trace, violations, network, calm: (forMs) => this.#calm(forMs) });
+    this.#upgrades = new Upgrades(cluster, trace);
     this.#inject = {
+      ...this.#upgrades.inject,
       ...this.voters.inject,
       ...processes.inject,
       ...this.network.inject,
@@ -134,6 +138,7 @@ export class Faults {
     this.superNode.end();
     this.#trace.event("the faults end");
     this.#healAll();
+    this.#upgrades.end();
     const { superHosts, dataHosts } = this.#cluster;
     this.network.end(GOOD_LINKS);
     if (this.#plan.shape.superNodes === undefined) this.superNode.completeRecoveries();

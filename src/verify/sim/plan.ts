@@ -257,14 +257,11 @@ function shapeOf({ seed, nodes: wanted }: PlanOptions, recipe: Recipe): ClusterS
     upgrades: recipe.upgrades,
     versioned: recipe.versioned,
     purges: recipe.purges,
-    coding:
-      coding && recipe.directShards
-        ? { ...coding, directShards: true, isSetFirst: true, fingerprints: stream(seed, "fingerprints").unit() < 0.7 }
-        : coding,
+    coding: coding && recipe.directShards ? { ...coding, directShards: true, isSetFirst: true } : coding,
     ...(recipe.superNodes && { superNodes: pick([1, 3, 3, 3, 3, 3, 5, 5], random.unit()), isOpen: random.unit() < 0.4 }),
     ...(recipe.reports && { reports: true, superNodes: pick([1, 3, 3, 3], random.unit()) }),
     ...(recipe.rollsBack && { rollsBack: true, isOpen: random.unit() < 0.3 }),
-    replaceAfterMs: recipe.weights.away === undefined ? null : between(stream(seed, "replace"), 100, 3_000),
+    replaceAfterMs: recipe.weights.away === undefined && !recipe.upgrades ? null : between(stream(seed, "replace"), 100, 3_000),
     // Rules for notifications must fit inline, and chunks must take more space than heads.
     ...(recipe.autoPurge && { autoPurge: true, inlineLimitBytes: 1_024, chunkSizeBytes: 4_096 }),
     ...(recipe.mounts && mountsOf(stream(seed, "mounts"))),

@@ -20,6 +20,7 @@ export interface SimProcessParts {
   readonly log: Log;
   /** After how long without use the process may rest. Undefined: it never rests. */
   readonly restAfterMs?: number | undefined;
+  readonly storeLevel?: number | undefined;
 }
 
 const NOBODY = (): void => {};
@@ -31,6 +32,7 @@ export class SimProcess implements Runtime {
   readonly log: Log;
   readonly timers: Timers;
   readonly rest: Rest | undefined;
+  storeLevel: number | undefined;
   readonly #onDeath: (() => void)[] = [];
   readonly #runtime: Runtime;
   #over = false;
@@ -39,11 +41,12 @@ export class SimProcess implements Runtime {
   #usesLeft = Number.POSITIVE_INFINITY;
   #atLast: () => void = NOBODY;
 
-  constructor({ runtime, endpoint, wall, random, log, restAfterMs }: SimProcessParts) {
+  constructor({ runtime, endpoint, wall, random, log, restAfterMs, storeLevel }: SimProcessParts) {
     this.#runtime = runtime;
     this.endpoint = endpoint;
     this.random = random;
     this.log = log;
+    this.storeLevel = storeLevel;
     this.clock = {
       monotonicMs: runtime.clock.monotonicMs,
       wallMs: () => Math.floor(runtime.clock.wallMs() + wall.skewMs + wall.driftShare * runtime.clock.monotonicMs()),

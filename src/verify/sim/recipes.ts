@@ -60,6 +60,7 @@ const FAULT_KINDS = [
   "wrong-clock",
   "vm-pause",
   "last-copy",
+  "upgrade",
 ] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 /** Mistakes that operators make with data directories. */
@@ -104,7 +105,7 @@ export interface Recipe {
   readonly repairedBy: "scrub" | "comparing" | "both";
   /** Deleted files are erased, and orphaned chunks collected, during the run. */
   readonly garbage?: boolean;
-  /** The cluster begins with format level 1, and each DataNode is upgraded when its process starts again. */
+  /** All machines begin with a release of the previous store level (upgrades.ts). */
   readonly upgrades?: boolean;
   /** The files are in a bucket with versioning. So all versions are kept, except for those that clients discard. */
   readonly versioned?: boolean;
@@ -472,13 +473,27 @@ export const RECIPES: readonly Recipe[] = [
   {
     ...BASE,
     name: "upgrade",
-    summary: "DataNodes are upgraded by restarts, and then the cluster uses new formats; garbage is collected all the time",
-    weights: { crash: 8, "power-loss": 2, "death-at-await": 2, "restart-all": 2, isolate: 1, freeze: 1, "supernode-crash": 2 },
-    faults: [5, 14],
-    lastsMs: [30, 200, 1_000],
-    pacesMs: [20, 50, 100],
-    chunkedShare: 0.4,
-    garbage: true,
+    summary: "servers and clients are upgraded to the next store level in any order, while they crash and are cut off",
+    weights: {
+      upgrade: 12,
+      ...DEATHS,
+      "restart-all": 0.3,
+      isolate: 1,
+      split: 1,
+      freeze: 1,
+      "voter-crash": 2,
+      "voter-cut": 1,
+      "vote-broken-off": 1,
+      join: 1,
+    },
+    faults: [4, 14],
+    lastsMs: [100, 500, 2_000],
+    filesMax: 3,
+    clientsMax: 4,
+    chunkedShare: 0.2,
+    pacesMs: [350],
+    spare: [0, 2],
+    superNodes: true,
     upgrades: true,
   },
   {

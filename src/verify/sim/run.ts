@@ -174,6 +174,7 @@ class Run {
         ),
       // Each new leader counts flaps from zero, so this check needs a single SuperNode.
       ...(!hasSeveral && { detection: new DetectionInvariants(this.#violations, this.#runtime.clock) }),
+      mixedLevels: (what) => this.#violations.found("levels", what),
       fatal: (host, error) => this.#violations.found("bug", `${host} ended: ${messageOf(error)}`),
     });
     this.#view = this.#cluster;

@@ -105,8 +105,7 @@ export class StripeFaults {
     if (!cluster.map.storage) return;
     const losesShards = plan.faults.some(({ kind }) => kind === "shard-loss" || kind === "dead");
     const isFingerprinted = how < 0.7;
-    const isRefused = isFingerprinted && cluster.shape.coding?.fingerprints === true;
-    const lie = pick(losesShards && !isRefused ? LIES.filter((one) => !SPOILING_LIES.includes(one)) : LIES, which);
+    const lie = pick(losesShards && !isFingerprinted ? LIES.filter((one) => !SPOILING_LIES.includes(one)) : LIES, which);
     const writer = new LyingWriter({ ...cluster.startRawClient(`liar-${index}`), isFingerprinted }, cluster.map);
     trace.event(`a client writes chunk ${writer.chunk} with the lie ${lie}`);
     void writer.tell(lie);

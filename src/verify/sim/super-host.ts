@@ -9,7 +9,6 @@ import type { MemoryNetwork } from "../../adapters/transport/memory/network.ts";
 import { MemorySessionDialer } from "../../adapters/transport/memory/session.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../core/base/errors.ts";
-import { STORE_LEVEL } from "../../core/cluster/levels/store-level.ts";
 import { HeardCounter } from "../../core/register/heard-counter.ts";
 import type { CatalogueStore, MapStore } from "../../core/supernode-ports.ts";
 import type { ClusterMap } from "../../core/wire/generated/messages.ts";
@@ -111,7 +110,6 @@ export function superNodeOn(boot: SuperNodeBoot): SuperNode {
       clusterId,
       node: 0,
       version,
-      storeLevel: STORE_LEVEL,
     })),
     control: new MemoryControlDialer(network, proc.endpoint, proc),
     counter,

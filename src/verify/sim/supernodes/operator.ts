@@ -93,7 +93,7 @@ export class Operator {
   /** A connection to each SuperNode that the operator runs. */
   members(): readonly ControlConnection[] {
     const { network, superHosts, runtime } = this.#cluster;
-    const dialer = new MemoryControlDialer(network, this.host.proc?.endpoint ?? "", runtime);
+    const dialer = new MemoryControlDialer(network, this.host.proc?.endpoint ?? "", this.host.proc ?? runtime);
     return superHosts.map(({ name }) => {
       const connection = this.#connections.get(name) ?? dialer.connect(`${name}:1`);
       this.#connections.set(name, connection);

@@ -39,6 +39,10 @@ export class SeveralSuperNodes {
     violations.check(unsettled === undefined, "liveness", () => `without faults, ${unsettled}`);
     this.operator = new Operator(cluster, maps, violations, trace);
     this.#watcher = new Watcher(cluster, violations, trace);
+    // These two keep their state through an upgrade, and get the new program at the moment when they need it.
+    maps.onNewest(({ storeLevel }) => {
+      for (const { proc } of [this.operator.host, this.#watcher.host]) if (proc !== undefined) proc.storeLevel = storeLevel;
+    });
     assert(
       cluster.runtime.advanceUntil(() => this.operator.isConnected && this.#watcher.hasPosition, GROWTH_MS),
       "without faults, the clients find the cluster",
