@@ -1,4 +1,4 @@
-/** From store level 6 on, a store with one DataNode keeps content of up to 255 KiB inline. */
+/** A store with one DataNode keeps content of up to 255 KiB inline. */
 import { expect, spyOn, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import type { Content, PutOptions } from "../../src/client/types.ts";

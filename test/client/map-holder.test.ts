@@ -119,7 +119,7 @@ test("a client that is too old for the formats of its cluster says so, at once a
   const newer = (changes: Partial<ClusterMap>) => checkedMap(testMap({ version: 2, storeLevel: STORE_LEVEL + 1, ...changes }));
   const late = testCluster(() => newer({}));
   const error = await late.failure(late.client());
-  expect([error.code, error.message]).toEqual(["CLIENT_TOO_OLD", expect.stringContaining("Install a newer version of qdfs")]);
+  expect([error.code, error.message]).toEqual(["CLIENT_TOO_OLD", expect.stringContaining("Upgrade qdfs on this machine")]);
 
   let map = () => testMap();
   const c = testCluster(() => map());

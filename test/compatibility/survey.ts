@@ -195,10 +195,6 @@ async function surveyServers(surface: Surface, cluster: LocalCluster, calls: rea
   }
   for (const { role, ready } of [cluster.supernode, cluster.node(1)])
     for (const route of routes) await probe(surface, role, `http://${ready.http}`, route);
-  const files = readdirSync(join(cluster.dir, "dn2/chunks"), { recursive: true }).join(" ");
-  const [chunk] = /[0-9a-f]{16}-\d+/.exec(files) ?? [];
-  for (const route of ["GET /chunks/ID", "HEAD /chunks/ID", "PUT /chunks/ID", "GET /chunks/ID/sha256", "POST /chunks/ID/report"])
-    await probe(surface, "datanode", `http://${cluster.node(1).ready.http}`, route.replace("ID", chunk), route);
 }
 
 /** S3 itself is Amazon's surface, which test/frontends/s3 covers. */

@@ -66,11 +66,11 @@ test("attributes that no version can have are refused, and so is new metadata fo
   await until(client.setAttributes("/locked", locked, { mode: 0o400 }));
 });
 
-test("a DataNode refuses the new fields below their store level, and when they are malformed", () => {
+test("a DataNode refuses the fields of a file system for a bucket's settings, and when they are malformed", () => {
   const id = "0123456789abcdef";
-  const code = (path: string, change: object, storeLevel = 1) => {
+  const code = (path: string, change: object) => {
     const mutate = { path, operation: { stamp: 1, random: id }, attempt: 1, budgetMs: 1, ack: 0, ...change };
-    return refusalOf(() => checkMutate(mutate, { ...cluster.map, storeLevel }));
+    return refusalOf(() => checkMutate(mutate, cluster.map));
   };
   const extents = [{ upload: id, chunkSizeBytes: 4096, checksums: new Uint8Array(8), first: 0, sizeBytes: 0 }];
   const putOf = (fields: object) => ({ put: { version: { ...absentHead(0).current, sizeBytes: 4096, extents, ...fields } } });

@@ -142,11 +142,6 @@ test("the error of an unreadable database is reported if no other replica has th
   expect(await codeFrom(until(client.restore(PATH, 1)))).toBe("DATA_DIR_UNUSABLE");
 });
 
-test("a copy waits for the format level with which chunks can have two owners", async () => {
-  const { copy, second } = await startCluster({ upgrades: true });
-  expect(await codeFrom(copy(second))).toBe("CONFIGURATION_STALE");
-});
-
 test("only the very version that was named is copied, and only the current one is moved", async () => {
   const { copy, first, second } = await startCluster();
   expect(await codeFrom(copy({ ...second, operation: first.operation }))).toBe("NOT_FOUND");

@@ -1,5 +1,6 @@
 /** A simulated cluster without random faults. Tests say which nodes crash and which links are cut. */
 
+import { STORE_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
 import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import type { MemoryChunkFiles } from "../../src/adapters/storage/memory/memory-chunk-files.ts";
 import type { MemoryNodeStore } from "../../src/adapters/storage/memory/memory-node-store.ts";
@@ -69,6 +70,7 @@ export class MemoryCluster {
       joined: () => {},
       superNodeEnded: () => {},
       refused: () => {},
+      mixedLevels: (what) => void this.fatal.push(what),
       fatal: (_, error) => void this.fatal.push(error),
     });
     this.network = this.#cluster.network;
@@ -113,6 +115,21 @@ export class MemoryCluster {
   /** Gives a crashed node an empty disk. */
   wipe(number: number): void {
     this.#cluster.wipe(this.#host(number));
+  }
+
+  /** Restarts a server of a cluster with `upgrades` with this release. It is off for `offMs`. */
+  upgrade(which: number | "supernode", offMs = 0): void {
+    const host = which === "supernode" ? this.#cluster.superHost : this.#host(which);
+    host.storeLevel = STORE_LEVEL;
+    this.#cluster.kill(host, "kill");
+    this.runtime.advance(offMs);
+    if (which === "supernode") this.restartSuperNode();
+    else this.restart(which);
+  }
+
+  /** Clients that start from now on have this release. */
+  upgradeClients(): void {
+    this.#cluster.clientLevel = () => STORE_LEVEL;
   }
 
   crashSuperNode(): void {

@@ -4,7 +4,7 @@ import { connect, createServer, type Socket } from "node:net";
 import fc from "fast-check";
 import { realRuntime } from "../../src/adapters/runtime/runtime.ts";
 import { HttpBulkClient } from "../../src/adapters/transport/http/bulk-client.ts";
-import { parseChunkPath, parseRange } from "../../src/adapters/transport/http/bulk-wire.ts";
+import { parseChunkPath, parseRange, chunkTarget } from "../../src/adapters/transport/http/bulk-wire.ts";
 import { startHttpServer } from "../../src/adapters/transport/http/server.ts";
 import { checksumOf } from "../../src/core/base/checksum.ts";
 import { ERRORS, isErrorCode } from "../../src/core/base/errors.ts";
@@ -91,15 +91,15 @@ describe("the listener", () => {
     fc.constantFrom(
       "/healthz",
       "/metrics",
-      `/chunks/${CHUNK}`,
-      "/chunks/0123456789abcdef-7",
-      `/chunks/${CHUNK}/report`,
+      chunkTarget(CHUNK),
+      chunkTarget("0123456789abcdef-7"),
+      chunkTarget(CHUNK, "/report"),
       "/",
       "*",
       "//",
       "/../x",
     ),
-    changed(fc.constant(`/chunks/${CHUNK}`)).map((text) => Buffer.from(text).toString("latin1").replaceAll(/[\s]/g, "_")),
+    changed(fc.constant(chunkTarget(CHUNK))).map((text) => Buffer.from(text).toString("latin1").replaceAll(/[\s]/g, "_")),
     latin1,
   );
   const headers = fc.record(

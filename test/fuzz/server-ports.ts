@@ -3,6 +3,7 @@
  * connection, and stay within their memory. The same goes for a cluster that is only becoming secure. Its servers take everything
  * with and without TLS.
  */
+import { withLevel } from "../../src/adapters/transport/level-path.ts";
 import { describe, expect } from "bun:test";
 import { generateKeyPairSync } from "node:crypto";
 import { type ClientHttp2Session, connect as connectHttp2, type OutgoingHttpHeaders } from "node:http2";
@@ -38,11 +39,12 @@ const callPaths = callNames.map((name) => `/qdfs.v1.${name}`);
 const CHUNK = "0123456789abcdef-0";
 const targets = fc.oneof(
   callPaths,
+  callPaths.map(withLevel),
   changed(
     fc.constantFrom(
-      `/chunks/${CHUNK}`,
-      `/chunks/${CHUNK}/report`,
-      `/chunks/${CHUNK}/sha256`,
+      withLevel(`/chunks/${CHUNK}`),
+      withLevel(`/chunks/${CHUNK}/report`),
+      withLevel(`/chunks/${CHUNK}/sha256`),
       "/session",
       "/cluster",
       "/api/files",
@@ -125,7 +127,7 @@ export function testServerPorts(file: string, mode: "secure" | "mixed"): void {
           { weight: 3, arbitrary: fc.constant("") },
           { weight: 1, arbitrary: fc.constantFrom(" for s3-of-up", " for reader", " for ") },
         ),
-        path: fc.constant(`/qdfs.v1.${name}`),
+        path: fc.constant(withLevel(`/qdfs.v1.${name}`)),
         body: fc.oneof(message, changedBytes(message)),
       });
     });
@@ -162,10 +164,10 @@ export function testServerPorts(file: string, mode: "secure" | "mixed"): void {
           Buffer.concat([Buffer.of((field << 3) | 2, (value.length & 127) | 128, value.length >> 7), value]);
         const body = Buffer.concat([bytes(1, key), bytes(2, tlsKey)]);
         const { http, proofs } = cluster.now.supernode;
-        const enroll = wholeRequest("POST", "/qdfs.v1.SuperNode/Enroll", { authorization: proofs.newcomer }, body);
+        const enroll = wholeRequest("POST", withLevel("/qdfs.v1.SuperNode/Enroll"), { authorization: proofs.newcomer }, body);
         expectNoBug(await exchange(secure(http), enroll));
         const authorization = `qdfs ${keyIdOf(key)}.${Buffer.from(signature).toString("base64url")}`;
-        const ask = wholeRequest("POST", "/qdfs.v1.Cluster/GetMap", { authorization });
+        const ask = wholeRequest("POST", withLevel("/qdfs.v1.Cluster/GetMap"), { authorization });
         for (const server of [cluster.now.supernode, cluster.now.datanode]) expectNoBug(await exchange(secure(server.http), ask));
         await cluster.expectWell();
       },
@@ -195,7 +197,7 @@ export function testServerPorts(file: string, mode: "secure" | "mixed"): void {
       async (calls) => {
         const answers = calls.map(async ([name, body], at) => {
           const dial = at % 2 === 0 ? plain : secure;
-          const request = wholeRequest("POST", `/qdfs.v1.SuperNode/${name}`, {}, body);
+          const request = wholeRequest("POST", withLevel(`/qdfs.v1.SuperNode/${name}`), {}, body);
           const answer = await exchange(dial(cluster.now.supernode.http), request);
           expectNoBug(answer);
           if (decisions.includes(name)) expect([name, answer]).toEqual([name, expect.stringMatching(/^HTTP\/1\.1 [45]/)]);

@@ -24,6 +24,7 @@ import { REST_BUGS } from "./planted-rest-bugs.ts";
 import { ROUND_BUGS } from "./planted-round-bugs.ts";
 import { STRIPE_BUGS } from "./planted-stripe-bugs.ts";
 import { VERSION_BUGS } from "./planted-version-bugs.ts";
+import { UPGRADE_BUGS } from "./planted-upgrade-bugs.ts";
 import { VOTING_BUGS } from "./planted-voting-bugs.ts";
 import { WINDOW_BUGS } from "./planted-window-bugs.ts";
 
@@ -60,6 +61,7 @@ const BUGS_BY_PART = [
   VERSION_BUGS,
   CLOCK_BUGS,
   VOTING_BUGS,
+  UPGRADE_BUGS,
   REST_BUGS,
   STRIPE_BUGS,
   RANGE_BUGS,

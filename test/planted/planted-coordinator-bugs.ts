@@ -24,7 +24,6 @@ export const COORDINATOR_GUARD_BUGS: readonly UnitTestBug[] = [
     ],
     ["versions are dropped from an unchosen head", "!prepared.knownChosen", "false", "dropVersions settles"],
     ["a failed drop of versions is reported as done", 'proposed.kind === "chosen"', "true", "dropVersions reports"],
-    ["a copy is made below its format level", '!hasFeature(map, "sharedChunks")', "false", "format level"],
     ["an overwritten version is moved", "version !== head.current", "false", "very version"],
   ]),
   ...disabledGuards("src/datanode/coordinator/file-change.ts", "test/datanode/coordinator.test.ts", [

@@ -37,6 +37,7 @@ import { TREE_GUARD_BUGS } from "./planted-tree-bugs.ts";
 import { UPKEEP_BUGS } from "./planted-upkeep-bugs.ts";
 import { USER_UNIT_TEST_BUGS } from "./planted-user-bugs.ts";
 import { VERIFICATION_BUGS } from "./planted-verification-bugs.ts";
+import { UPGRADE_UNIT_TEST_BUGS } from "./planted-upgrade-bugs.ts";
 import { VOTING_UNIT_TEST_BUGS } from "./planted-voting-bugs.ts";
 import { WRITE_GUARD_BUGS } from "./planted-write-guard-bugs.ts";
 
@@ -577,6 +578,7 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...PAST_UNIT_TEST_BUGS,
   ...CLOCK_UNIT_TEST_BUGS,
   ...VOTING_UNIT_TEST_BUGS,
+  ...UPGRADE_UNIT_TEST_BUGS,
   ...REST_UNIT_TEST_BUGS,
   ...STRIPE_UNIT_TEST_BUGS,
   ...DISK_BUGS,

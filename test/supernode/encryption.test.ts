@@ -19,7 +19,7 @@ test("an unencrypted member prevents it, also while it is down or drained, but n
   cluster.restart();
   expect(await refusal(demand(cluster))).toMatch(/^WRONG_STATE: .* dn-3 is not\. To encrypt an existing store/);
   const { map } = cluster.superNode;
-  expect([map.encrypted ?? false, map.storeLevel ?? 0]).toEqual([false, 0]);
+  expect(map.encrypted ?? false).toBe(false);
   const withThird = (standing) => ({
     ...map,
     nodes: map.nodes.map((node) => (node.number === 3 ? { ...node, standing } : node)),
@@ -31,7 +31,7 @@ test("an unencrypted member prevents it, also while it is down or drained, but n
 test("afterwards only encrypted DataNodes join or come back, also after a restart of the SuperNode", async () => {
   const cluster = await clusterOf(true, true, true);
   await demand(cluster);
-  expect(cluster.maps.load()).toMatchObject({ encrypted: true, storeLevel: 1 });
+  expect(cluster.maps.load()).toMatchObject({ encrypted: true });
   cluster.restart();
   for (const node of [cluster.node(2), cluster.addNode()])
     expect(await refusal(cluster.join(node))).toMatch(/^NOT_ALLOWED: .* only encrypted DataNodes.* --encrypt --key-file/);
@@ -39,12 +39,12 @@ test("afterwards only encrypted DataNodes join or come back, also after a restar
   expect(cluster.superNode.map.nodes.map(({ encrypted }) => encrypted)).toEqual([true, true, true, true]);
 });
 
-test("every configuration gets a new number, also if the store level is in force", async () => {
-  const map = { ...(await clusterOf(true, true, true)).superNode.map, storeLevel: 1 };
+test("every configuration gets a new number", async () => {
+  const map = (await clusterOf(true, true, true)).superNode.map;
   expect(withEncryption(map).partitions.filter(({ number }, at) => number <= map.partitions[at].number)).toEqual([]);
 });
 
-test("a SuperNode learns from heartbeats what an older one has not recorded, and what a recovery has lost", async () => {
+test("a SuperNode learns from heartbeats what its map lacks", async () => {
   const cluster = await clusterOf(false, false, false);
   const report = (number, more = {}) =>
     cluster.until(cluster.superNode.heartbeat(heartbeat(number, { encrypted: true, ...more })));

@@ -114,7 +114,6 @@ describe("the code of a running cluster", () => {
     const { cluster, client } = await clusterOf(7);
     const reply = await cluster.until(client.setStorage(FOUR_TWO));
     expect(reply).toMatchObject({ before: { k: 0, space: 3 }, after: { ...FOUR_TWO, space: 1.5, survivesDisks: 2 }, risk: "" });
-    expect(cluster.map.storeLevel).toBe(1);
     expect(new Set(cluster.map.storage?.holders)).toEqual(new Set([1, 2, 3, 4, 5, 6, 7]));
     cluster.runtime.advance(12_000);
     expect(cluster.members.reduce((sum, { store }) => sum + store.shardUsage().sizeBytes, 0)).toBe(1.5 * BYTES.length);

@@ -33,12 +33,12 @@ function expectOneChain(cluster: MembersCluster): void {
 }
 
 describe("joining", () => {
-  test("a sole SuperNode has no members in its map, no vote, and no store level", async () => {
+  test("a sole SuperNode has no members in its map, and no vote", async () => {
     const cluster = await MembersCluster.of(1);
     const [only] = cluster.members;
     await cluster.until(cluster.at(only).setQuorum({ n: 3, w: 3, r: 1, name: "custom", dryRun: false }));
-    const { members = [], storeLevel = 0 } = only.maps.map;
-    expect([members, storeLevel, only.maps.vote]).toEqual([[], 0, { promised: null, accepted: null }]);
+    const { members = [] } = only.maps.map;
+    expect([members, only.maps.vote]).toEqual([[], { promised: null, accepted: null }]);
     expect((await statusAt(cluster, only)).shown).toBe("1L; 0 may fail");
   });
 
@@ -97,7 +97,7 @@ describe("joining", () => {
     expect(await tried({ join: ["s1:1"], advertise: "s1:1" })).toContain("an address of its own");
     expect(await tried({ join: ["dn-1:1"] })).toContain("is a DataNode");
     expect(await tried({ join: ["nobody:1"] })).toStartWith("CLUSTER_UNREACHABLE");
-    expect([joiner.maps.map, cluster.members[0].maps.map.storeLevel ?? 0]).toEqual([undefined, 0]);
+    expect([joiner.maps.map, cluster.members[0].maps.map.members ?? []]).toEqual([undefined, []]);
     expect((await cluster.start(joiner, { join: ["s1:1"] })).name).toBe("sn-2");
   });
 

@@ -22,10 +22,10 @@ test("weights change only on request, survive restarts, and follow the size of a
   const before = cluster.superNode.map;
   expect((await set(true, true)).nodes.map(({ weight }) => weight)).toEqual(bySize);
   expect(cluster.superNode.map).toBe(before);
-  expect([weights(cluster), storeLevelOf(before)]).toEqual([[1, 1, 1], 0]);
+  expect(weights(cluster)).toEqual([1, 1, 1]);
 
   expect(await set(true, false)).toMatchObject({ limiting: 1, partitions: 0 });
-  expect([weights(cluster), storeLevelOf(cluster.superNode.map)]).toEqual([bySize, 2]);
+  expect(weights(cluster)).toEqual(bySize);
   cluster.restart();
   await cluster.join(cluster.node(1), { weight: 7, capacityBytes: 900 * GIB });
   await cluster.join(cluster.addNode(), { capacityBytes: 400 * GIB });

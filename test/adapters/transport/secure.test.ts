@@ -1,4 +1,5 @@
 /** What the servers of a secure cluster refuse, and whom its clients do not believe. Each test is an attack or a mistake. */
+import { chunkTarget } from "../../../src/adapters/transport/http/bulk-wire.ts";
 import { afterEach, describe, expect, spyOn, test } from "bun:test";
 import { once } from "node:events";
 import { connect as connectTcp, createServer } from "node:net";
@@ -188,7 +189,7 @@ describe("a server of a secure cluster", () => {
         authorization: cluster.admit({ node: 0, grant: { name: "eve", role: "reader", prefixes } }).proofFor("dn-1"),
       };
       const ask = async (about: string, method: string) =>
-        (await fetch(`https://${http.address}/chunks/${CHUNK}${about}`, { method, headers, tls })).status;
+        (await fetch(`https://${http.address}${chunkTarget(CHUNK, about)}`, { method, headers, tls })).status;
       return [await ask("", "GET"), await ask("", "HEAD"), await ask("/sha256", "GET"), await ask("/report", "POST")];
     };
     expect(await statuses("/a")).toEqual([200, 200, 200, 200]);

@@ -10,7 +10,7 @@ import { leavePlan, withStanding } from "../../../src/core/cluster/membership/le
 import { type ClusterMap, LeaveStep, type Node, NodeState, Standing } from "../../../src/core/wire/generated/messages.ts";
 import { mapOf, nodeOf } from "./maps.ts";
 
-const onHost = (number: number, hostId: string): Node => ({ ...nodeOf(number), hostId, storeLevel: 1 });
+const onHost = (number: number, hostId: string): Node => ({ ...nodeOf(number), hostId });
 
 /** One letter for each disk: its host. */
 function clusterOf(hosts: string, policy = {}): ClusterMap {

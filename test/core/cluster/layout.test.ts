@@ -14,7 +14,7 @@ function layout(
   devices: string,
   { quorum = "majority", code, voters = 3, silent = 0, state = NodeState.UP, isListed = true, tib = {}, storage } = {},
 ) {
-  const nodes = [...devices].map((_, at) => ({ ...nodeOf(at + 1), grpc: `h:${7101 + at}`, hostId: "h", storeLevel: 1 }));
+  const nodes = [...devices].map((_, at) => ({ ...nodeOf(at + 1), grpc: `h:${7101 + at}`, hostId: "h" }));
   const policy = { ...POLICY, ...parseQuorumSpec(quorum) };
   const plain = { ...mapOf(3, 1), nodes, policy, partitions: firstAssignment(nodes, policy, 1024) };
   const members = Array.from({ length: voters }, (_, at) => ({ number: at + 1, address: `h:700${at}`, up: at >= silent }));

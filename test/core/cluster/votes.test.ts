@@ -13,7 +13,7 @@ import { baseOf, NO_VOTE, termOf, withAccepted, withPromise } from "../../../src
 import type { ClusterMap } from "../../../src/core/wire/generated/messages.ts";
 import { testMap } from "../../client/fakes.ts";
 
-const member = (number: number) => ({ number, address: `s${number}:1`, diskId: `disk-${number}`, format: 4, storeLevel: 1 });
+const member = (number: number) => ({ number, address: `s${number}:1`, diskId: `disk-${number}` });
 
 /** `members` and each set of voters are digits. sn-1 leads. */
 function mapWith(members: string, ...voters: readonly string[]): ClusterMap {

@@ -45,7 +45,7 @@ test("a bucket is protected as soon as it becomes the copy of a mirror", async (
   const runtime = new FakeRuntime();
   let mirror = NO_VERSION;
   const coordinator = { settledHead: async () => headOf(mirror), buckets: { require: async () => ({ periods: [] }) } };
-  const buckets = new ExemptBuckets({ runtime, coordinator, maps: { map: { storeLevel: Infinity } } });
+  const buckets = new ExemptBuckets({ runtime, coordinator });
   expect(await buckets.periodsOf("/b/f")).toEqual([]);
   mirror = versionOf(1);
   runtime.advance(SETTINGS_KNOWN_MS);

@@ -146,25 +146,23 @@ test("checks that have begun on an idle cluster stop when a client uploads again
   expect(begun()).toBe(before);
 });
 
-test("without the option, puts write copies, a writer's shards are refused, and the store level stays 1", async () => {
+test("without the option, puts write copies, and a writer's shards are refused", async () => {
   await start(3, CODE);
   await cluster.until(client.put("/f", BYTES));
   const writer = liar();
   const written = writer.encode();
   expect(await cluster.until(writer.sendShards(written))).toEqual(Array(3).fill("CONFIGURATION_STALE"));
   expect(await cluster.until(writer.record(1, written))).toBe("CONFIGURATION_STALE");
-  expect([stored(), cluster.map.storeLevel]).toEqual([{ shards: 0, copies: 9 }, 1]);
+  expect(stored()).toEqual({ shards: 0, copies: 9 });
 });
 
-test("the option needs a code and store level 2, and stays until it is turned off", async () => {
+test("the option needs a code, and stays until it is turned off", async () => {
   await start(3, CODE);
   const on = withStorage(cluster.map, { ...CODE, directShards: true });
-  expect([on.storeLevel, withStorage(on, CODE).storage.directShards]).toEqual([2, true]);
+  expect(withStorage(on, CODE).storage.directShards).toBe(true);
   expect(withStorage(on, { ...CODE, directShards: false }).storage.directShards).toBe(false);
   expect(withStorage(cluster.map, { ...CODE, directShards: false })).toEqual(cluster.map);
   expect(() => withStorage(on, { k: 0, m: 0, directShards: true })).toThrow("need an erasure code");
-  const older = { ...cluster.map, nodes: cluster.map.nodes.map((node) => ({ ...node, storeLevel: 1 })) };
-  expect(() => withStorage(older, { ...CODE, directShards: true })).toThrow("store level 2");
 });
 
 test("a put sends copies if a holder does not take its shard", async () => {

@@ -3,6 +3,7 @@
  * turns its outcome into a status. The front end uses the client, which a server may not import, so the command line passes it
  * in.
  */
+import { STORE_LEVEL } from "../../../core/cluster/levels/store-level.ts";
 import {
   Metadata,
   type Server,
@@ -34,7 +35,7 @@ const DETAILS_LENGTH_MAX = 700;
 /** The room in the trailers for the message and the complete error together. */
 const ERROR_BYTES_MAX = 7_000;
 export const ERROR_KEY = "qdfs-error";
-/** This trailer tells a client that the server knows the optional fields of files.proto. */
+/** This trailer has the server's store level. Our commands refuse a lower one, because it may ignore fields of their requests. */
 export const REVISION_KEY = "qdfs-revision";
 
 export interface FilesCall {
@@ -160,7 +161,7 @@ type Identity = Pick<FilesCall, "caller" | "delegation">;
 
 function newTrailers(): Metadata {
   const metadata = new Metadata();
-  metadata.set(REVISION_KEY, "1");
+  metadata.set(REVISION_KEY, String(STORE_LEVEL));
   return metadata;
 }
 

@@ -3,6 +3,8 @@
  * use the cluster's TLS. A request carries a nonce, and both sides prove with an HMAC that they know the machine key. Reports
  * hold no secrets.
  */
+import { STORE_LEVEL } from "../../../core/cluster/levels/store-level.ts";
+import { withLevel } from "../../../adapters/transport/level-path.ts";
 import { createHmac, randomUUID } from "node:crypto";
 import { Agent, request } from "node:http";
 import * as v from "valibot";
@@ -17,8 +19,11 @@ import { DISK_FAULTS } from "../../../core/cluster/health/disk-problem.ts";
 import { LOCAL_ROUTE, type LocalAnswer } from "../machine-route.ts";
 import { RepairRequest } from "./repair-requests.ts";
 
-const REPORT_ROUTE = "/machine";
-const REPAIR_ROUTE = "/repair";
+const REPORT_ROUTE = withLevel("/machine");
+const REPAIR_ROUTE = withLevel("/repair");
+/** Every release begins its answer to an unknown route like this, and so to that of another store level (P45). */
+const UNKNOWN_ROUTE = "this port is for the machines of a qdfs cluster";
+const SAME_RELEASE = "Upgrade qdfs on all machines, and restart their servers";
 const NONCE = "qdfs-nonce";
 const PROOF = "qdfs-proof";
 const ASK_MS = 2_000;
@@ -66,7 +71,7 @@ const Report = v.object({
 export type MachineReport = v.InferOutput<typeof Report>;
 /** `silent`: no machine listens there. `unresolved`: the name has no address. `unreachable`: not even a refusal came back. */
 export type MachineAnswer = MachineReport | Silence | "other-secret";
-export type Silence = "silent" | "unresolved" | "unreachable";
+export type Silence = "silent" | "unresolved" | "unreachable" | "other-level";
 
 export interface MachinePortOptions {
   readonly host: string;
@@ -89,7 +94,7 @@ export function serveMachinePort(options: MachinePortOptions | Pick<MachinePortO
     if (!("machineKey" in options)) return new Response("this machine waits for its disks\n", { status: 503 });
     const { machineKey, report, repair } = options;
     if (route === REPAIR_ROUTE && isLoopback(from)) return await answerRepair(asked, machineKey, repair);
-    if (route !== REPORT_ROUTE) return new Response("this port is for the machines of a qdfs cluster\n", { status: 404 });
+    if (route !== REPORT_ROUTE) return new Response(`${UNKNOWN_ROUTE} of store level ${STORE_LEVEL}. ${SAME_RELEASE}\n`, { status: 404 });
     const nonce = headers.get(NONCE) ?? "";
     if (!isSameSecret(headers.get(PROOF) ?? "", proofOf(machineKey, "request", nonce)))
       return new Response("this machine has another cluster secret\n", { status: 403, headers: { [PROOF]: "refused" } });
@@ -121,6 +126,7 @@ export async function askMachine(address: string, machineKey: string, agent?: Ag
     ASK_MS,
   );
   if ("failure" in reply) return silenceOf(reply.code);
+  if (reply.body.startsWith(UNKNOWN_ROUTE)) return "other-level";
   if (reply.proof === "refused") return "other-secret";
   const report = isSameSecret(reply.proof, proofOf(machineKey, "report", nonce, reply.body)) ? parseJson(reply.body) : undefined;
   return v.is(Report, report) ? report : "silent";
@@ -157,6 +163,8 @@ export async function requestRepair(address: string, machineKey: string, wanted:
   const reply = await exchange(address, { route: REPAIR_ROUTE, nonce, proof, body }, REPAIR_MS);
   if ("failure" in reply)
     throw new QdfsError("CLUSTER_UNREACHABLE", `\`qdfs server\` does not answer on this machine (${reply.failure})`);
+  if (reply.body.startsWith(UNKNOWN_ROUTE))
+    throw new QdfsError("WRONG_STATE", `\`qdfs server\` runs another release than this command. ${SAME_RELEASE}`);
   if (!isSameSecret(reply.proof, proofOf(machineKey, "repaired", nonce, body))) throw new QdfsError("WRONG_STATE", reply.body);
 }
 

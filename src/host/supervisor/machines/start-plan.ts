@@ -41,6 +41,7 @@ export type Answers = ReadonlyMap<string, MachineAnswer>;
 
 const SILENCES: Readonly<Record<Silence, (names: string) => string>> = {
   silent: (names) => `waiting for ${names} to start`,
+  "other-level": (names) => `waiting for ${names} to run the same release of qdfs as this machine. Upgrade all machines now`,
   unresolved: (names) => `waiting for ${names}, for which this machine finds no address (check DNS or /etc/hosts)`,
   unreachable: (names) => `waiting for ${names}, which this machine cannot reach (check the network and the firewall)`,
 };

@@ -1,5 +1,6 @@
 /** How our gRPC server treats standard clients, strangers, and the operator who starts and stops it. */
 
+import { STORE_LEVEL } from "../../../../src/core/cluster/levels/store-level.ts";
 import { afterEach, describe, expect, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { connect as connectHttp2 } from "node:http2";
@@ -55,7 +56,7 @@ async function endAfter(client: StandardClient, messages: readonly Buffer[]): Pr
   return await new Promise((resolve) => stream.on("error", (error: ServiceError) => resolve(error)));
 }
 
-const HELLO = batchCodec.encode({ counter: 1, hello: { clusterId: "here", node: 0, version: "" } });
+const HELLO = batchCodec.encode({ counter: 1, hello: { clusterId: "here", node: 0, version: "", storeLevel: STORE_LEVEL } });
 
 describe("a standard client", () => {
   test("is told the health of the server and of each service, also while it drains", async () => {

@@ -1,4 +1,5 @@
 /** The bulk plane over HTTP and in memory. One suite covers both, and then come tests of HTTP alone. */
+import { chunkTarget } from "../../../../src/adapters/transport/http/bulk-wire.ts";
 import { afterAll, describe, expect, test } from "bun:test";
 import { connect, createServer } from "node:net";
 import { FakeRuntime } from "../../../../src/adapters/runtime/fake-runtime.ts";
@@ -211,16 +212,16 @@ describe("the HTTP listener", () => {
       return ["received", "sent"].map((way) => Number(new RegExp(`^qdfs_${way}_bytes_total (\\d+)$`, "m").exec(text)?.[1]));
     };
     const [received = 0, sent = 0] = await counts();
-    expect((await fetch(at(`/chunks/${CHUNK}`), { method: "PUT", headers, body: BYTES })).status).toBe(200);
-    await fetch(at(`/chunks/${CHUNK}`), { method: "HEAD" });
-    await (await fetch(at(`/chunks/${CHUNK}`))).bytes();
-    await (await fetch(at(`/chunks/${CHUNK}`), { headers: { range: "bytes=5-14" } })).bytes();
+    expect((await fetch(at(chunkTarget(CHUNK)), { method: "PUT", headers, body: BYTES })).status).toBe(200);
+    await fetch(at(chunkTarget(CHUNK)), { method: "HEAD" });
+    await (await fetch(at(chunkTarget(CHUNK)))).bytes();
+    await (await fetch(at(chunkTarget(CHUNK)), { headers: { range: "bytes=5-14" } })).bytes();
     expect(await counts()).toEqual([received + BYTES.length, sent + BYTES.length + 10]);
   });
 
   test("serves HEAD and ranges in every form, and reports what it cannot serve", async () => {
-    await fetch(at(`/chunks/${CHUNK}`), { method: "PUT", headers, body: BYTES });
-    const head = await fetch(at(`/chunks/${CHUNK}`), { method: "HEAD" });
+    await fetch(at(chunkTarget(CHUNK)), { method: "PUT", headers, body: BYTES });
+    const head = await fetch(at(chunkTarget(CHUNK)), { method: "HEAD" });
     expect([head.status, head.headers.get("content-length"), head.headers.get("x-qdfs-checksum")]).toEqual([200, "300000", SUM]);
     const forms: [string, number, string | null, number][] = [
       ["bytes=0-0", 206, "bytes 0-0/300000", 1],
@@ -232,7 +233,7 @@ describe("the HTTP listener", () => {
       ["bytes=-0", 416, "bytes */300000", -1],
     ];
     for (const [range, status, contentRange, sizeBytes] of forms) {
-      const response = await fetch(at(`/chunks/${CHUNK}`), { headers: { range } });
+      const response = await fetch(at(chunkTarget(CHUNK)), { headers: { range } });
       expect([range, response.status, response.headers.get("content-range")]).toEqual([range, status, contentRange]);
       const body = await response.arrayBuffer();
       if (sizeBytes >= 0) expect(body.byteLength).toBe(sizeBytes);
@@ -242,12 +243,12 @@ describe("the HTTP listener", () => {
   test("refuses malformed requests with a reason in JSON", async () => {
     const requests: [string, RequestInit, number, string][] = [
       ["/chunks/nonsense", {}, 404, "NOT_FOUND"],
-      [`/chunks/${CHUNK}`, { method: "DELETE" }, 400, "BAD_REQUEST"],
-      [`/chunks/${CHUNK}`, { method: "PUT", body: "x" }, 400, "BAD_REQUEST"],
-      [`/chunks/${CHUNK}`, { method: "PUT", body: "x", headers: { ...headers, "x-qdfs-owner": "%" } }, 400, "BAD_REQUEST"],
-      [`/chunks/${CHUNK}`, { method: "PUT", body: "x", headers: { ...headers, "x-qdfs-owner": "a" } }, 400, "BAD_PATH"],
-      [`/chunks/${CHUNK}`, { method: "PUT", body: "x", headers: { ...headers, "x-qdfs-owner": "/full" } }, 507, "STORAGE_FULL"],
-      [`/chunks/${CHUNK}`, { method: "PUT", body: "x", headers }, 422, "CORRUPT"],
+      [chunkTarget(CHUNK), { method: "DELETE" }, 400, "BAD_REQUEST"],
+      [chunkTarget(CHUNK), { method: "PUT", body: "x" }, 400, "BAD_REQUEST"],
+      [chunkTarget(CHUNK), { method: "PUT", body: "x", headers: { ...headers, "x-qdfs-owner": "%" } }, 400, "BAD_REQUEST"],
+      [chunkTarget(CHUNK), { method: "PUT", body: "x", headers: { ...headers, "x-qdfs-owner": "a" } }, 400, "BAD_PATH"],
+      [chunkTarget(CHUNK), { method: "PUT", body: "x", headers: { ...headers, "x-qdfs-owner": "/full" } }, 507, "STORAGE_FULL"],
+      [chunkTarget(CHUNK), { method: "PUT", body: "x", headers }, 422, "CORRUPT"],
     ];
     for (const [path, init, status, code] of requests) {
       const response = await fetch(at(path), init);
@@ -274,12 +275,12 @@ describe("the HTTP listener", () => {
   });
 
   test("refuses a body above the limit, and tells the handler if a sender breaks off", async () => {
-    const response = await fetch(at(`/chunks/${CHUNK}`), { method: "PUT", headers, body: Buffer.alloc(CHUNK_BYTES_MAX + 1) });
+    const response = await fetch(at(chunkTarget(CHUNK)), { method: "PUT", headers, body: Buffer.alloc(CHUNK_BYTES_MAX + 1) });
     expect(response.status).toBe(413);
     const [host, port] = server.address.split(":");
     const socket = connect(Number(port), host);
     const lines = [
-      "PUT /chunks/0123456789abcdef-7 HTTP/1.1",
+      `PUT ${chunkTarget("0123456789abcdef-7")} HTTP/1.1`,
       "host: x",
       "content-length: 1000",
       "x-qdfs-owner: /a",
@@ -298,14 +299,14 @@ describe("the HTTP listener", () => {
     const body = Buffer.concat(Array.from({ length: 12 }, () => BYTES));
     const sum = { ...headers, "x-qdfs-checksum": checksumOf(body) };
     const piecesOfPut = async (): Promise<number> => {
-      expect((await fetch(at(`/chunks/${CHUNK}`), { method: "PUT", headers: sum, body })).status).toBe(200);
+      expect((await fetch(at(chunkTarget(CHUNK)), { method: "PUT", headers: sum, body })).status).toBe(200);
       return shelf.pieces;
     };
     expect(await piecesOfPut()).toBe(1);
     const [host, port] = server.address.split(":");
     const slow = connect(Number(port), host);
     const lines = [
-      "PUT /chunks/0123456789abcdef-8 HTTP/1.1",
+      `PUT ${chunkTarget("0123456789abcdef-8")} HTTP/1.1`,
       "host: x",
       `content-length: ${BODIES_WHOLE_BYTES_MAX - body.length + 1}`,
       "x-qdfs-owner: /a",

@@ -1,4 +1,5 @@
 /** A client that uses the chunk files of its DataNode, against a real HTTP server and real files. */
+import { chunkTarget } from "../../../../src/adapters/transport/http/bulk-wire.ts";
 import { expect, test } from "bun:test";
 import { randomBytes, randomUUID } from "node:crypto";
 import { readdirSync, readFileSync, rmSync, truncateSync, utimesSync, writeFileSync } from "node:fs";
@@ -224,7 +225,7 @@ test("a request can name only a file in the staging directory, and cannot have a
   using node = await started();
   const codeFor = async (name: string, body = "") => {
     const headers = { "x-qdfs-owner": "%2Fa", "x-qdfs-checksum": SUM, "x-qdfs-staged": `${name} ${BYTES.length} ${SUM}` };
-    const reply = await fetch(`http://${node.http}/chunks/${idOf(1)}`, { method: "PUT", headers, body, proxy: false });
+    const reply = await fetch(`http://${node.http}${chunkTarget(idOf(1))}`, { method: "PUT", headers, body, proxy: false });
     return (await reply.json()).code;
   };
   expect(await codeFor(`../../01/${idOf(0)}`)).toBe("BAD_REQUEST");

@@ -1,4 +1,6 @@
 /** How the HTTP port treats sessions and control calls of strangers, and the operator who stops it. */
+import { withLevel } from "../../../../src/adapters/transport/level-path.ts";
+import { STORE_LEVEL } from "../../../../src/core/cluster/levels/store-level.ts";
 import { afterEach, describe, expect, test } from "bun:test";
 import { once } from "node:events";
 import { connect } from "node:net";
@@ -23,7 +25,8 @@ afterEach(() => {
   for (const close of closing.splice(0).reverse()) close();
 });
 
-const HELLO = batchCodec.encode({ counter: 1, hello: { clusterId: "here", node: 0, version: "" } });
+const GET_MAP = withLevel("/qdfs.v1.Cluster/GetMap");
+const HELLO = batchCodec.encode({ counter: 1, hello: { clusterId: "here", node: 0, version: "", storeLevel: STORE_LEVEL } });
 /** 100 reads whose ids begin at `first`. */
 const reads = (first: number) =>
   batchCodec.encode({
@@ -95,7 +98,7 @@ test("a web page in somebody's browser can neither open a session nor make a con
   const { address } = start({ control: { getMap } });
   const headers = { origin: "http://evil.example" };
   expect(await endAfter(address, [HELLO], headers)).toMatch(/^closed/);
-  const call = (more: object) => fetch(`http://${address}/qdfs.v1.Cluster/GetMap`, { method: "POST", ...more });
+  const call = (more: object) => fetch(`http://${address}${GET_MAP}`, { method: "POST", ...more });
   expect((await call({ headers })).status).toBe(404);
   expect(await (await call({})).json()).toMatchObject({ code: "CLUSTER_WAITING" });
 });
@@ -117,7 +120,7 @@ test("a client that leaves in the middle of a control request, or does not say h
   };
   const { address } = start({ control: { getMap } });
   const { host, port } = parseAddress(address);
-  const head = "POST /qdfs.v1.Cluster/GetMap HTTP/1.1\r\nhost: x\r\n";
+  const head = `POST ${GET_MAP} HTTP/1.1\r\nhost: x\r\n`;
   const leaving = connect(port, host);
   leaving.write(`${head}content-length: 9\r\n\r\nabc`);
   await Bun.sleep(50);
@@ -127,7 +130,7 @@ test("a client that leaves in the middle of a control request, or does not say h
   endless.write(`${head}transfer-encoding: chunked\r\n\r\n3\r\nabc\r\n`);
   const [answer] = await once(endless, "data");
   expect(String(answer)).toInclude("BAD_REQUEST");
-  expect((await fetch(`http://${address}/qdfs.v1.Cluster/GetMap`, { method: "POST" })).status).toBe(503);
+  expect((await fetch(`http://${address}${GET_MAP}`, { method: "POST" })).status).toBe(503);
   expect(asked).toBe(1);
 });
 
@@ -136,7 +139,7 @@ test("large requests that arrive slowly leave slots for other addresses, and sma
   const { address } = start({ control: { getMap } });
   const { host, port } = parseAddress(address);
   const answers: string[] = [];
-  const request = `POST /qdfs.v1.Cluster/GetMap HTTP/1.1\r\nhost: x\r\ncontent-length: ${LARGE_BYTES_MIN}\r\n\r\nabc`;
+  const request = `POST ${GET_MAP} HTTP/1.1\r\nhost: x\r\ncontent-length: ${LARGE_BYTES_MIN}\r\n\r\nabc`;
   for (let index = 0; index <= LARGE_BODIES_MAX / 4; index += 1) {
     const socket = connect(port, host).on("data", (answer) => answers.push(String(answer)));
     closing.push(() => socket.destroy());
@@ -144,7 +147,7 @@ test("large requests that arrive slowly leave slots for other addresses, and sma
   }
   await until(() => answers.length > 0);
   expect(answers).toEqual([expect.stringMatching(/OVERLOADED.*from 127.0.0.1/)]);
-  const small = await fetch(`http://${address}/qdfs.v1.Cluster/GetMap`, { method: "POST", body: "" });
+  const small = await fetch(`http://${address}${GET_MAP}`, { method: "POST", body: "" });
   expect(await small.json()).toMatchObject({ code: "CLUSTER_WAITING" });
 });
 

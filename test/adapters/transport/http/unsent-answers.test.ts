@@ -1,4 +1,5 @@
 /** Encrypted chunks have to be in memory while they are sent. */
+import { chunkTarget } from "../../../../src/adapters/transport/http/bulk-wire.ts";
 import { expect, test } from "bun:test";
 import { connect, type Socket } from "node:net";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
@@ -10,7 +11,7 @@ import { until } from "../../../support/patience.ts";
 
 /** More than the system takes from a server while the client reads nothing. */
 const BODY = new Blob([new Uint8Array(24 * 2 ** 20)]);
-const TARGET = "/chunks/0123456789abcdef-0";
+const TARGET = chunkTarget("0123456789abcdef-0");
 
 test("clients that read nothing cost a server of encrypted chunks only so much memory, and others wait until it is free", async () => {
   let opened = 0;

@@ -1,4 +1,5 @@
 /** What sessions may use together. The wires are in memory, and nobody reads them unless a test does. */
+import { STORE_LEVEL } from "../../../../src/core/cluster/levels/store-level.ts";
 import { describe, expect, test } from "bun:test";
 import { FakeRuntime } from "../../../../src/adapters/runtime/fake-runtime.ts";
 import { BUDGET_BYTES, SESSIONS_MAX, SHARE_BYTES } from "../../../../src/adapters/transport/session/budget.ts";
@@ -12,7 +13,7 @@ import { batchCodec } from "../../../../src/core/wire/codec.ts";
 import type { AnswerBody, RequestBody } from "../../../../src/core/wire/generated/messages.ts";
 import { heldOf, readOf, serviceOf } from "../../conformance/session.ts";
 
-const HELLO = batchCodec.encode({ counter: 1, hello: { clusterId: "here", node: 0, version: "" } });
+const HELLO = batchCodec.encode({ counter: 1, hello: { clusterId: "here", node: 0, version: "", storeLevel: STORE_LEVEL } });
 const CONTENT = Buffer.alloc(INLINE_BYTES_MAX);
 
 /** Takes one batch, and then none until `read`. */
