@@ -86,12 +86,7 @@ test("a DataNode refuses the fields of a file system for a bucket's settings, an
     { copy: { from: "/e", move: { claim: "" } } },
   ];
   for (const change of valid)
-    expect([change, code("/d/", change), code("/d/", change, 0), code("bucket /d", change)]).toEqual([
-      change,
-      undefined,
-      "WRONG_STATE",
-      "BAD_REQUEST",
-    ]);
+    expect([change, code("/d/", change), code("bucket /d", change)]).toEqual([change, undefined, "BAD_REQUEST"]);
   const malformed = [
     putOf({ fileId: "x" }),
     putOf({ kind: Kind.DELETED }),

@@ -55,6 +55,7 @@ test("the first leader of a level raises the map without the others, and a runni
   await put(old, "/a", "first"); // it fetches the map meanwhile
   const error = await cluster.until(old.put("/a", Buffer.from("second")).catch((error) => error));
   expect([error.code, error.message]).toEqual(["CLIENT_TOO_OLD", expect.stringContaining("Upgrade qdfs on this machine")]);
+  expect(await cluster.until(old.status().catch(codeOf))).toBe("CLIENT_TOO_OLD");
   expect(await put(await cluster.client("new"), "/a", "third")).toBe("done");
 });
 

@@ -317,12 +317,17 @@ export class MapHolder {
     }
   }
 
+  /** @throws QdfsError CLIENT_TOO_OLD once a server has said that the cluster was upgraded beyond this program */
+  requireKnownLevel(): void {
+    if (this.#tooOld !== undefined) throw this.#tooOld;
+  }
+
   /**
    * Called whenever the map is used. Refreshes the map and its load hints in the background once they are old.
    * @throws QdfsError CLIENT_TOO_OLD, ACCESS_DENIED
    */
   #touch(): void {
-    if (this.#tooOld !== undefined) throw this.#tooOld;
+    this.requireKnownLevel();
     if (this.#runtime.clock.monotonicMs() - this.#fetchedAtMs > MAP_MAX_AGE_MS) void this.refresh();
     if (this.#shutOut !== undefined) throw this.#shutOut;
   }

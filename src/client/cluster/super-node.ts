@@ -101,6 +101,7 @@ export class SuperNodes {
       onFailure: (error, address) => failures.add(error, address),
     });
     for (let tries = 0; ; tries += 1) {
+      this.#holder.requireKnownLevel();
       const others = this.#holder.map.supernodes.length - 1;
       const isSeveral = others > 0;
       const hedgeMs = isSeveral ? Math.min(options.hedgeMs ?? SUPERNODE_HEDGE_MS, (reachMs ?? Infinity) / 2) : Infinity;

@@ -35,8 +35,7 @@ import { type Output, sayIncomplete, table } from "../../output/output.ts";
 
 const LEGEND = `
 map version  counts the changes of the cluster's members and settings
-store level  the version of the stored format (0 if it is not shown); a
-             release that does not know this level cannot open the data
+store level  the version of the formats; all programs must have the same
 n, w, r      each file has n copies; a write needs w of them and a read r
 garbage      records of deleted files (tombstones) and unused pieces of large
              files (orphan chunks), which are erased in the background
@@ -60,9 +59,8 @@ export class StatusCommand extends ClientCommand {
       On a terminal, the command shows a summary. -v adds the details, and explains them on stderr. Output that goes to a pipe or
       a file always has the details.
 
-      The store level is the version of the stored format. It is shown once the cluster uses a feature that older releases do
-      not support, and servers can then no longer be downgraded to those releases. With several SuperNodes, the output names the
-      leader, and says how many more of them may fail before the cluster can no longer be reconfigured.
+      The store level is the version of the stored format. Servers of another level are refused, and are named in the alarms.
+      With several SuperNodes, the output names the leader, and says how many more of them may fail before the cluster can no longer be reconfigured.
 
       --workers adds the background workers of each DataNode and of the SuperNode that answers, such as scrub, repair,
       rebalancing and garbage collection, with their state and progress.

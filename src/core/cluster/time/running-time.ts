@@ -35,13 +35,13 @@ export function runningFrom(timeMs: number, elapsedMs: () => number): RunningTim
 
 /** The same runtime, with the cluster time as its wall clock. */
 export function withClusterTime(
-  { clock, timers, random, log, tracer, rest }: Runtime,
+  { clock, timers, random, log, tracer, rest, storeLevel }: Runtime,
   wallMs: RunningTime,
   signingMs: RunningTime = wallMs,
 ): Runtime {
   return {
     clock: { monotonicMs: () => clock.monotonicMs(), wallMs, signingMs, systemMs: () => systemTimeMs(clock) },
-    ...{ timers, random, log, tracer, rest },
+    ...{ timers, random, log, tracer, rest, storeLevel },
   };
 }
 

@@ -39,9 +39,9 @@ export class SeveralSuperNodes {
     violations.check(unsettled === undefined, "liveness", () => `without faults, ${unsettled}`);
     this.operator = new Operator(cluster, maps, violations, trace);
     this.#watcher = new Watcher(cluster, violations, trace);
-    // These two keep their state through an upgrade, and get the new program at the moment when they need it.
+    // The operator keeps its state through an upgrade, and gets the new program at the moment when it needs it.
     maps.onNewest(({ storeLevel }) => {
-      for (const { proc } of [this.operator.host, this.#watcher.host]) if (proc !== undefined) proc.storeLevel = storeLevel;
+      if (this.operator.host.proc !== undefined) this.operator.host.proc.storeLevel = storeLevel;
     });
     assert(
       cluster.runtime.advanceUntil(() => this.operator.isConnected && this.#watcher.hasPosition, GROWTH_MS),

@@ -5,10 +5,10 @@
 
 import type { Client } from "../../../client/client.ts";
 import type { WatchEvent } from "../../../client/types.ts";
-import { isOperatingFailure, messageOf } from "../../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { lastNumber } from "../../../core/register/archived.ts";
-import type { ClientHost, SimCluster } from "../cluster.ts";
+import type { SimCluster } from "../cluster.ts";
 import { agreedHead } from "../invariants/convergence.ts";
 import { DIRECTORY } from "../operations.ts";
 import type { Trace } from "../trace.ts";
@@ -19,7 +19,6 @@ const RESTART_SHARE = 0.1;
 const NOT_KEPT = /^versions? (\d+)(?: to (\d+))? of (\S+) (?:is|are) not kept any more$/;
 
 export class Watcher {
-  readonly host: ClientHost;
   readonly #cluster: SimCluster;
   readonly #trace: Trace;
   /** The versions that the watcher was told of, as in "/d/a@3". */
@@ -31,10 +30,20 @@ export class Watcher {
   constructor(cluster: SimCluster, violations: Violations, trace: Trace) {
     this.#cluster = cluster;
     this.#trace = trace;
-    this.host = cluster.startClient("watcher", (client) => {
-      if (client === undefined) return;
+    this.#start(violations);
+  }
+
+  /** After an upgrade of the cluster, a new process continues at the same position. */
+  #start(violations: Violations): void {
+    const restart = (): void => {
+      this.#cluster.kill(host, "kill");
+      this.#start(violations);
+    };
+    const host = this.#cluster.startClient("watcher", (client) => {
+      if (client === undefined) return restart();
       this.#watch(client).catch((error: unknown) => {
-        violations.found(isOperatingFailure(error) ? "watch" : "bug", `a watch ended with ${messageOf(error)}`);
+        if (codeOf(error) === "CLIENT_TOO_OLD" && this.#cluster.shape.upgrades) restart();
+        else violations.found(isOperatingFailure(error) ? "watch" : "bug", `a watch ended with ${messageOf(error)}`);
       });
     });
   }
