@@ -1,5 +1,5 @@
 /** Finds the surface of the working tree by using its executable and its library from outside. */
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import protobuf from "protobufjs";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";

@@ -1,12 +1,12 @@
 /** A simulated cluster without random faults. Tests say which nodes crash and which links are cut. */
 
-import { STORE_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
 import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import type { MemoryChunkFiles } from "../../src/adapters/storage/memory/memory-chunk-files.ts";
 import type { MemoryNodeStore } from "../../src/adapters/storage/memory/memory-node-store.ts";
 import type { MemoryNetwork } from "../../src/adapters/transport/memory/network.ts";
 import type { Client } from "../../src/client/client.ts";
 import type { CacheGroup } from "../../src/client/cluster/cache-group.ts";
+import { STORE_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
 import { CLOCK_CHECK_MS, HEARTBEAT_MS, PROBE_MS } from "../../src/core/limits.ts";
 import type { ChunkCache } from "../../src/core/ports.ts";
 import type { Accept, ClusterMap } from "../../src/core/wire/generated/messages.ts";

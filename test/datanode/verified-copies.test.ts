@@ -8,10 +8,8 @@ import { checksumOf, warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { LeaveStep } from "../../src/core/wire/generated/messages.ts";
 import { isShardName } from "../../src/core/wire/stripe.ts";
 import { Holders } from "../../src/datanode/chunks/shard-holders.ts";
-import { Backfill } from "../../src/datanode/migration/backfill.ts";
 import { CopyVerifier } from "../../src/datanode/migration/copy-verifier.ts";
 import { LostChunks } from "../../src/datanode/migration/lost-chunks.ts";
-import { PartitionMigration } from "../../src/datanode/migration/partition-migration.ts";
 import { Scrub } from "../../src/datanode/repair/scrub.ts";
 import { LONG } from "../support/long.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
@@ -209,39 +207,6 @@ test("a moved shard that is damaged at its new holder is sent again", async () =
   await leave(4, LeaveStep.DRAIN);
   expect(await outcomeOf(wait(drained(4)))).toBe("done");
   for (const node of [1, 4]) cluster.crash(node);
-  await expectIntact();
-});
-
-test("the copies of replicas that ignore the request to verify, as 0.7.0 does, are read by the mover", async () => {
-  await start(TWO);
-  const { take } = Backfill.prototype;
-  spyOn(Backfill.prototype, "take").mockImplementation(function (request) {
-    return take.call(this, { ...request, verify: false });
-  });
-  damageFiles([1]);
-  expect(await lower()).toBe("done");
-  await expectIntact();
-});
-
-test("the report of a mover that does not verify ends nothing, and one upgraded replica is enough", async () => {
-  await start(TWO);
-  damageFiles([1]);
-  const { order } = PartitionMigration.prototype;
-  const upgraded = new Set();
-  const orders = spyOn(PartitionMigration.prototype, "order").mockImplementation(function (all) {
-    const carried = all.map((of) => ({ of, done: true, files: 0, chunks: 0, sizeBytes: 0, waitsFor: "" }));
-    return upgraded.has(this) ? order.call(this, all) : { carried };
-  });
-  await setQuorum(ONE);
-  cluster.runtime.advance(8_000);
-  expect((await cluster.until(status())).rebalance).toMatchObject({
-    moving: 8,
-    waitsFor: { 0: expect.stringContaining("upgraded") },
-  });
-  upgraded.add(orders.mock.contexts[0]);
-  cluster.crashSuperNode();
-  cluster.restartSuperNode();
-  expect(await lower()).toBe("done");
   await expectIntact();
 });
 

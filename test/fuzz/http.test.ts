@@ -4,7 +4,7 @@ import { connect, createServer, type Socket } from "node:net";
 import fc from "fast-check";
 import { realRuntime } from "../../src/adapters/runtime/runtime.ts";
 import { HttpBulkClient } from "../../src/adapters/transport/http/bulk-client.ts";
-import { parseChunkPath, parseRange, chunkTarget } from "../../src/adapters/transport/http/bulk-wire.ts";
+import { chunkTarget, parseChunkPath, parseRange } from "../../src/adapters/transport/http/bulk-wire.ts";
 import { startHttpServer } from "../../src/adapters/transport/http/server.ts";
 import { checksumOf } from "../../src/core/base/checksum.ts";
 import { ERRORS, isErrorCode } from "../../src/core/base/errors.ts";

@@ -3,11 +3,12 @@
  * connection, and stay within their memory. The same goes for a cluster that is only becoming secure. Its servers take everything
  * with and without TLS.
  */
-import { withLevel } from "../../src/adapters/transport/level-path.ts";
+
 import { describe, expect } from "bun:test";
 import { generateKeyPairSync } from "node:crypto";
 import { type ClientHttp2Session, connect as connectHttp2, type OutgoingHttpHeaders } from "node:http2";
 import fc from "fast-check";
+import { withLevel } from "../../src/adapters/transport/level-path.ts";
 import { keyIdOf } from "../../src/core/access/keys.ts";
 import { fuzzing } from "./fuzz.ts";
 import { anyMessage, changedBytes, MESSAGES, SENSIBLE } from "./messages.ts";

@@ -23,8 +23,8 @@ import { REPORT_BUGS } from "./planted-report-bugs.ts";
 import { REST_BUGS } from "./planted-rest-bugs.ts";
 import { ROUND_BUGS } from "./planted-round-bugs.ts";
 import { STRIPE_BUGS } from "./planted-stripe-bugs.ts";
-import { VERSION_BUGS } from "./planted-version-bugs.ts";
 import { UPGRADE_BUGS } from "./planted-upgrade-bugs.ts";
+import { VERSION_BUGS } from "./planted-version-bugs.ts";
 import { VOTING_BUGS } from "./planted-voting-bugs.ts";
 import { WINDOW_BUGS } from "./planted-window-bugs.ts";
 

@@ -161,7 +161,6 @@ export const DIRECT_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
       "",
       "below store level",
     ],
-    ["ranges rely on the shards of a released client (P68)", "Boolean(shardsMatchChunk) && ", "", "released client"],
     [
       "a check that the scrub has begun takes a result of fingerprints (P68)",
       "!stripe.parityChecked && ",

@@ -34,10 +34,10 @@ import { STRIPE_UNIT_TEST_BUGS } from "./planted-stripe-bugs.ts";
 import { SYNC_UNIT_TEST_BUGS } from "./planted-sync-bugs.ts";
 import { TAKEOVER_BUGS } from "./planted-takeover-bugs.ts";
 import { TREE_GUARD_BUGS } from "./planted-tree-bugs.ts";
+import { UPGRADE_UNIT_TEST_BUGS } from "./planted-upgrade-bugs.ts";
 import { UPKEEP_BUGS } from "./planted-upkeep-bugs.ts";
 import { USER_UNIT_TEST_BUGS } from "./planted-user-bugs.ts";
 import { VERIFICATION_BUGS } from "./planted-verification-bugs.ts";
-import { UPGRADE_UNIT_TEST_BUGS } from "./planted-upgrade-bugs.ts";
 import { VOTING_UNIT_TEST_BUGS } from "./planted-voting-bugs.ts";
 import { WRITE_GUARD_BUGS } from "./planted-write-guard-bugs.ts";
 

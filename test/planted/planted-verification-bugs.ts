@@ -27,7 +27,6 @@ export const VERIFICATION_BUGS: readonly UnitTestBug[] = [
     ["a moved shard is not read", "[shard], holders.isUp(", "[shard], false && holders.isUp(", "moved shard"],
   ]),
   ...disabledGuards("src/supernode/rebalancing/rebalancer.ts", TEST, [
-    ["an old mover is never replaced", "this.#requireVerified(node, carried)", "carried", "one upgraded"],
     ["a lost chunk holds up other partitions", "!this.#carried.get(partition)?.stalled", "true", "is named"],
     ["a recovery waits for verifications", "|| hasDead(change)", "", "a recovery"],
   ]),

@@ -2,7 +2,6 @@
 import { expect, test } from "bun:test";
 import { setWeights } from "../../src/cli/administration/set-weights.ts";
 import { weightOfSize } from "../../src/core/cluster/capacity/weights.ts";
-import { storeLevelOf } from "../../src/core/cluster/levels/store-level.ts";
 import { heartbeat, refusal, ScriptedCluster } from "./scripted-cluster.ts";
 
 const GIB = 2 ** 30;

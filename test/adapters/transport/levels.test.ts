@@ -29,7 +29,11 @@ const handler = (name: string) => async () => void handled.push(name);
 
 function controlOf(storeLevel: number) {
   const map = { ...MAP, storeLevel };
-  return { getMap: async () => ({ map, loads: [], counter: 0, wallMs: 0, version: "" }), join: handler("join"), leave: handler("leave") };
+  return {
+    getMap: async () => ({ map, loads: [], counter: 0, wallMs: 0, version: "" }),
+    join: handler("join"),
+    leave: handler("leave"),
+  };
 }
 
 function start(options: Partial<HttpServerOptions>): string {
@@ -46,24 +50,32 @@ async function refusalOf(address: string, method: string, path: string): Promise
 test.each([
   [OLDER, STORE_LEVEL, "runs a newer qdfs"],
   [STORE_LEVEL, OLDER, "runs an older qdfs"],
-])("a session of level %d sends nothing to a server of level %d, and logs once what to upgrade", async (caller, server, words) => {
-  let greeted = 0;
-  const service = serviceOf({ hello: () => void greeted++, request: handler("request") });
-  const address = start({ sessions: { ...service, storeLevel: server } });
-  const warnings: string[] = [];
-  const own = { ...runtime, storeLevel: caller, log: { ...runtime.log, warn: (line: string) => void warnings.push(line) } };
-  const dialer = new WebSocketSessionDialer(own, new TestCounter(1), () => ({ clusterId: "here", node: 0, version: "" }));
-  closing.push(() => dialer.close());
-  const error = await dialer.session(address).call(0, readOf("/a"), 60_000).catch((error) => error);
-  expect([error.code, otherLevelIn(error)]).toEqual(["NODE_UNREACHABLE", server]);
-  await until(() => greeted > 2);
-  expect(warnings).toEqual([expect.stringContaining(`${address} ${words}`)]);
-});
+])(
+  "a session of level %d sends nothing to a server of level %d, and logs once what to upgrade",
+  async (caller, server, words) => {
+    let greeted = 0;
+    const service = serviceOf({ hello: () => void greeted++, request: handler("request") });
+    const address = start({ sessions: { ...service, storeLevel: server } });
+    const warnings: string[] = [];
+    const own = { ...runtime, storeLevel: caller, log: { ...runtime.log, warn: (line: string) => void warnings.push(line) } };
+    const dialer = new WebSocketSessionDialer(own, new TestCounter(1), () => ({ clusterId: "here", node: 0, version: "" }));
+    closing.push(() => dialer.close());
+    const error = await dialer
+      .session(address)
+      .call(0, readOf("/a"), 60_000)
+      .catch((error) => error);
+    expect([error.code, otherLevelIn(error)]).toEqual(["NODE_UNREACHABLE", server]);
+    await until(() => greeted > 2);
+    expect(warnings).toEqual([expect.stringContaining(`${address} ${words}`)]);
+  },
+);
 
 test("a session sends nothing to an older server that lets it in", async () => {
   const service = serviceOf({ request: handler("request") });
   const levels = [STORE_LEVEL]; // for its check, and then the older one for its hello
-  const address = start({ sessions: Object.defineProperty({ ...service }, "storeLevel", { get: () => levels.shift() ?? OLDER }) });
+  const address = start({
+    sessions: Object.defineProperty({ ...service }, "storeLevel", { get: () => levels.shift() ?? OLDER }),
+  });
   const dialer = new WebSocketSessionDialer(runtime, new TestCounter(1), () => ({ clusterId: "here", node: 0, version: "" }));
   closing.push(() => dialer.close());
   expect(await dialer.session(address).call(0, readOf("/a"), 60_000).catch(otherLevelIn)).toBe(OLDER);
@@ -78,12 +90,18 @@ test.each([
   const address = start({ control: controlOf(STORE_LEVEL), bulk });
   for (const call of ["Join", "Leave"])
     expect(await refusalOf(address, "POST", `/qdfs.v1.SuperNode/${call}${suffix}`)).toEqual(["CLUSTER_UNREACHABLE", age]);
-  for (const [method, about] of [["PUT", ""], ["GET", ""], ["GET", "/sha256"], ["POST", "/report"]])
+  for (const [method, about] of [
+    ["PUT", ""],
+    ["GET", ""],
+    ["GET", "/sha256"],
+    ["POST", "/report"],
+  ])
     expect(await refusalOf(address, method, `/chunks/${CHUNK}${about}${suffix}`)).toEqual(["NODE_UNREACHABLE", age]);
 });
 
 test("an older client is told to stop only once the map has the new level", async () => {
-  const codeAt = async (level: number) => (await refusalOf(start({ control: controlOf(level) }), "POST", "/qdfs.v1.Cluster/GetMap"))[0];
+  const codeAt = async (level: number) =>
+    (await refusalOf(start({ control: controlOf(level) }), "POST", "/qdfs.v1.Cluster/GetMap"))[0];
   expect([await codeAt(OLDER), await codeAt(STORE_LEVEL)]).toEqual(["CLUSTER_UNREACHABLE", "CLIENT_TOO_OLD"]);
 });
 
@@ -93,13 +111,17 @@ test("a server that does not know the path counts as older, and its chunks do no
     port: 0,
     fetch: ({ url }) => {
       const { pathname } = new URL(url);
-      if (pathname.startsWith("/machine")) return new Response("this port is for the machines of a qdfs cluster\n", { status: 404 });
+      if (pathname.startsWith("/machine"))
+        return new Response("this port is for the machines of a qdfs cluster\n", { status: 404 });
       return Response.json({ code: "NOT_FOUND", message: `unknown request: ${pathname}` }, { status: 404 });
     },
   });
   const address = `127.0.0.1:${server.port}`;
   const [control, bulk] = [new HttpControlDialer(runtime).connect(address), new HttpBulkClient(runtime)];
-  closing.push(() => control.close(), () => bulk.close());
+  closing.push(
+    () => control.close(),
+    () => bulk.close(),
+  );
   const errors = await Promise.all([control.getMap(), bulk.getChunk(address, CHUNK)].map((call) => call.catch((error) => error)));
   expect(errors.map(({ code }) => code)).toEqual(["CLUSTER_UNREACHABLE", "NODE_UNREACHABLE"]);
   for (const error of errors) expect(messageOf(error)).toStartWith(`the server at ${address} runs an older qdfs`);

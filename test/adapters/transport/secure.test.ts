@@ -1,5 +1,5 @@
 /** What the servers of a secure cluster refuse, and whom its clients do not believe. Each test is an attack or a mistake. */
-import { chunkTarget } from "../../../src/adapters/transport/http/bulk-wire.ts";
+
 import { afterEach, describe, expect, spyOn, test } from "bun:test";
 import { once } from "node:events";
 import { connect as connectTcp, createServer } from "node:net";
@@ -10,6 +10,7 @@ import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { GrpcServer } from "../../../src/adapters/transport/grpc/server.ts";
 import { SESSION_PATH } from "../../../src/adapters/transport/grpc/session.ts";
 import { HttpBulkClient } from "../../../src/adapters/transport/http/bulk-client.ts";
+import { chunkTarget } from "../../../src/adapters/transport/http/bulk-wire.ts";
 import { HttpControlDialer } from "../../../src/adapters/transport/http/control.ts";
 import { askCertificate, askIntroduction } from "../../../src/adapters/transport/http/introduction.ts";
 import { portOf, startHttpServer } from "../../../src/adapters/transport/http/server.ts";

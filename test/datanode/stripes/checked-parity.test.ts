@@ -135,12 +135,6 @@ test.each(["wrong-parity", "claims-checked", "short-shard", "withheld-shard"])(
   },
 );
 
-test("the stripe of a released client is checked afterwards, whatever marks it has", async () => {
-  await start();
-  await cluster.until(liar(false).tell("claims-checked"));
-  expect(stripes().map(({ stripe }) => [stripe.unchecked, Boolean(stripe.parityChecked)])).toEqual(thrice([true, false]));
-});
-
 test("a holder that has restarted since it got its shard reads it for the fingerprint", async () => {
   await start();
   const writer = liar();

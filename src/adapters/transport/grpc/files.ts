@@ -3,7 +3,7 @@
  * turns its outcome into a status. The front end uses the client, which a server may not import, so the command line passes it
  * in.
  */
-import { STORE_LEVEL } from "../../../core/cluster/levels/store-level.ts";
+
 import {
   Metadata,
   type Server,
@@ -16,6 +16,7 @@ import { bearerIn } from "../../../core/access/file-credential.ts";
 import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
 import { AssertionFailed, ERRORS, ignoreFailure, isDefinite, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { HeapCollector } from "../../../core/base/memory/heap-collector.ts";
+import { STORE_LEVEL } from "../../../core/cluster/levels/store-level.ts";
 import type { Caller, Credentials, Gate, Runtime } from "../../../core/ports.ts";
 import { OpenLimit } from "../open-limit.ts";
 import { addressOf, authorizationIn, type Call, type Peers } from "./callers.ts";

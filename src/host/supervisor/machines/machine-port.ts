@@ -3,11 +3,11 @@
  * use the cluster's TLS. A request carries a nonce, and both sides prove with an HMAC that they know the machine key. Reports
  * hold no secrets.
  */
-import { STORE_LEVEL } from "../../../core/cluster/levels/store-level.ts";
-import { withLevel } from "../../../adapters/transport/level-path.ts";
+
 import { createHmac, randomUUID } from "node:crypto";
 import { Agent, request } from "node:http";
 import * as v from "valibot";
+import { withLevel } from "../../../adapters/transport/level-path.ts";
 import { listenFailure } from "../../../adapters/transport/listen-failure.ts";
 import { peerAddresses } from "../../../adapters/transport/peer-addresses.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
@@ -16,6 +16,7 @@ import { parseJson } from "../../../core/base/json.ts";
 import { isSameSecret } from "../../../core/base/same-secret.ts";
 import { isLoopback, parseAddress } from "../../../core/base/units.ts";
 import { DISK_FAULTS } from "../../../core/cluster/health/disk-problem.ts";
+import { STORE_LEVEL } from "../../../core/cluster/levels/store-level.ts";
 import { LOCAL_ROUTE, type LocalAnswer } from "../machine-route.ts";
 import { RepairRequest } from "./repair-requests.ts";
 
@@ -94,7 +95,8 @@ export function serveMachinePort(options: MachinePortOptions | Pick<MachinePortO
     if (!("machineKey" in options)) return new Response("this machine waits for its disks\n", { status: 503 });
     const { machineKey, report, repair } = options;
     if (route === REPAIR_ROUTE && isLoopback(from)) return await answerRepair(asked, machineKey, repair);
-    if (route !== REPORT_ROUTE) return new Response(`${UNKNOWN_ROUTE} of store level ${STORE_LEVEL}. ${SAME_RELEASE}\n`, { status: 404 });
+    if (route !== REPORT_ROUTE)
+      return new Response(`${UNKNOWN_ROUTE} of store level ${STORE_LEVEL}. ${SAME_RELEASE}\n`, { status: 404 });
     const nonce = headers.get(NONCE) ?? "";
     if (!isSameSecret(headers.get(PROOF) ?? "", proofOf(machineKey, "request", nonce)))
       return new Response("this machine has another cluster secret\n", { status: 403, headers: { [PROOF]: "refused" } });

@@ -1,6 +1,5 @@
 /** How our gRPC server treats standard clients, strangers, and the operator who starts and stops it. */
 
-import { STORE_LEVEL } from "../../../../src/core/cluster/levels/store-level.ts";
 import { afterEach, describe, expect, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { connect as connectHttp2 } from "node:http2";
@@ -13,6 +12,7 @@ import { GrpcServer, type GrpcServerOptions } from "../../../../src/adapters/tra
 import { SESSION_PATH } from "../../../../src/adapters/transport/grpc/session.ts";
 import { SLOW_REQUESTS_MAX } from "../../../../src/adapters/transport/grpc/slow-requests.ts";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
+import { STORE_LEVEL } from "../../../../src/core/cluster/levels/store-level.ts";
 import { MESSAGE_BYTES_MAX } from "../../../../src/core/limits.ts";
 import type { SessionHandler } from "../../../../src/core/ports.ts";
 import { batchCodec } from "../../../../src/core/wire/codec.ts";

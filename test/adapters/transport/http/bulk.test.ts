@@ -1,11 +1,12 @@
 /** The bulk plane over HTTP and in memory. One suite covers both, and then come tests of HTTP alone. */
-import { chunkTarget } from "../../../../src/adapters/transport/http/bulk-wire.ts";
+
 import { afterAll, describe, expect, test } from "bun:test";
 import { connect, createServer } from "node:net";
 import { FakeRuntime } from "../../../../src/adapters/runtime/fake-runtime.ts";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { BODIES_WHOLE_BYTES_MAX } from "../../../../src/adapters/transport/http/bodies.ts";
 import { HttpBulkClient } from "../../../../src/adapters/transport/http/bulk-client.ts";
+import { chunkTarget } from "../../../../src/adapters/transport/http/bulk-wire.ts";
 import { startHttpServer } from "../../../../src/adapters/transport/http/server.ts";
 import { MemoryBulkClient } from "../../../../src/adapters/transport/memory/bulk.ts";
 import { MemoryNetwork } from "../../../../src/adapters/transport/memory/network.ts";

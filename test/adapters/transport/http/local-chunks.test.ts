@@ -1,5 +1,5 @@
 /** A client that uses the chunk files of its DataNode, against a real HTTP server and real files. */
-import { chunkTarget } from "../../../../src/adapters/transport/http/bulk-wire.ts";
+
 import { expect, test } from "bun:test";
 import { randomBytes, randomUUID } from "node:crypto";
 import { readdirSync, readFileSync, rmSync, truncateSync, utimesSync, writeFileSync } from "node:fs";
@@ -10,6 +10,7 @@ import { localChunkFiles } from "../../../../src/adapters/storage/datanode/local
 import { CachedReader } from "../../../../src/adapters/storage/files/cached-read.ts";
 import { KEY_BYTES, SealingKey } from "../../../../src/adapters/storage/files/sealing-key.ts";
 import { HttpBulkClient } from "../../../../src/adapters/transport/http/bulk-client.ts";
+import { chunkTarget } from "../../../../src/adapters/transport/http/bulk-wire.ts";
 import { LocalChunkConnections } from "../../../../src/adapters/transport/http/local-chunks.ts";
 import { startHttpServer } from "../../../../src/adapters/transport/http/server.ts";
 import { checksumOf } from "../../../../src/core/base/checksum.ts";

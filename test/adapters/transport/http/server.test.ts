@@ -1,6 +1,5 @@
 /** How the HTTP port treats sessions and control calls of strangers, and the operator who stops it. */
-import { withLevel } from "../../../../src/adapters/transport/level-path.ts";
-import { STORE_LEVEL } from "../../../../src/core/cluster/levels/store-level.ts";
+
 import { afterEach, describe, expect, test } from "bun:test";
 import { once } from "node:events";
 import { connect } from "node:net";
@@ -9,8 +8,10 @@ import { GrpcServer } from "../../../../src/adapters/transport/grpc/server.ts";
 import { LARGE_BODIES_MAX, LARGE_BYTES_MIN } from "../../../../src/adapters/transport/http/bodies.ts";
 import { type HttpServerOptions, portOf, startHttpServer } from "../../../../src/adapters/transport/http/server.ts";
 import { WebSocketSessionDialer } from "../../../../src/adapters/transport/http/web-socket-session.ts";
+import { withLevel } from "../../../../src/adapters/transport/level-path.ts";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
 import { parseAddress } from "../../../../src/core/base/units.ts";
+import { STORE_LEVEL } from "../../../../src/core/cluster/levels/store-level.ts";
 import { MESSAGE_BYTES_MAX } from "../../../../src/core/limits.ts";
 import type { SessionHandler } from "../../../../src/core/ports.ts";
 import { batchCodec } from "../../../../src/core/wire/codec.ts";

@@ -1,8 +1,9 @@
 /** Encrypted chunks have to be in memory while they are sent. */
-import { chunkTarget } from "../../../../src/adapters/transport/http/bulk-wire.ts";
+
 import { expect, test } from "bun:test";
 import { connect, type Socket } from "node:net";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
+import { chunkTarget } from "../../../../src/adapters/transport/http/bulk-wire.ts";
 import { startHttpServer } from "../../../../src/adapters/transport/http/server.ts";
 import { UNSENT_ANSWERS_BYTES_MAX } from "../../../../src/adapters/transport/http/unsent-answers.ts";
 import { CHUNK_BYTES_MAX } from "../../../../src/core/limits.ts";

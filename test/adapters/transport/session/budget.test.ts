@@ -1,5 +1,5 @@
 /** What sessions may use together. The wires are in memory, and nobody reads them unless a test does. */
-import { STORE_LEVEL } from "../../../../src/core/cluster/levels/store-level.ts";
+
 import { describe, expect, test } from "bun:test";
 import { FakeRuntime } from "../../../../src/adapters/runtime/fake-runtime.ts";
 import { BUDGET_BYTES, SESSIONS_MAX, SHARE_BYTES } from "../../../../src/adapters/transport/session/budget.ts";
@@ -7,6 +7,7 @@ import { SessionHost } from "../../../../src/adapters/transport/session/host.ts"
 import { ServedSession } from "../../../../src/adapters/transport/session/served-session.ts";
 import type { ServerWire } from "../../../../src/adapters/transport/session/wire.ts";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
+import { STORE_LEVEL } from "../../../../src/core/cluster/levels/store-level.ts";
 import { CONNECT_MS, INLINE_BYTES_MAX, SESSION_BUFFER_BYTES_MAX } from "../../../../src/core/limits.ts";
 import type { Caller } from "../../../../src/core/ports.ts";
 import { batchCodec } from "../../../../src/core/wire/codec.ts";
