@@ -3,20 +3,20 @@
 import type { Clocks } from "../../client/admin/examine.ts";
 import type { Client } from "../../client/connect.ts";
 import { type FileAccess, isDirect } from "../../client/file-access.ts";
+import { covers } from "../../core/access/table.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { ROOT, typedName } from "../../core/base/path.ts";
+import { bucketName } from "../../core/base/register-name.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { oneLine } from "../../core/base/text.ts";
 import { isoTime } from "../../core/base/units.ts";
-import { describeLeftover, leftoverRemedies } from "../../core/bucket-settings/leftover.ts";
 import { isKeeping } from "../../core/cluster/retention/mirror-keep.ts";
 import { FILES_IN_FLIGHT } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { Buckets } from "../../frontends/buckets/buckets.ts";
-import { leftoversAmong, mayReadSettings } from "../../frontends/buckets/leftovers.ts";
 import { statusOf } from "../../frontends/buckets/versions.ts";
 import { ambiguityOf } from "../../frontends/past/coverage.ts";
 import { isDirectory } from "../../host/sync/existence.ts";
@@ -104,22 +104,9 @@ async function warnWithRestore(
   output.warning(lines.map(oneLine).join("\n  "), { emptied: ROOT, withoutTrash, undo });
 }
 
-/** Call this after deleting the top-level directories that have these names. */
-export async function warnOfLeftovers(
-  client: FileAccess,
-  output: Output,
-  deletion: Deletion,
-  names: readonly string[],
-): Promise<void> {
-  if (!isDirect(client))
-    return output.notice(
-      "the settings of a bucket, such as public access, stay in force; --grpc cannot check whether there are any",
-    );
-  for (const leftover of await leftoversAmong(client, await quietRuntime(), names, deletion.dryRun)) {
-    const fix = leftoverRemedies(leftover, sameClusterFlags(deletion));
-    const lines = [`warning: ${describeLeftover(leftover, deletion.dryRun)}`, ...fix];
-    output.warning(lines.join("\n  "), { bucket: leftover.name, leftSettings: leftover.settings, fix });
-  }
+/** A token for a part of a bucket may not, and its attempt would appear as a refusal in the audit log. */
+function mayReadSettings({ grant }: Client, name: string): boolean {
+  return !grant || covers(grant, bucketName(`/${name}`));
 }
 
 async function checkTrash(client: Client): Promise<TrashCheck> {

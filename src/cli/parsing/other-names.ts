@@ -28,7 +28,7 @@ export const OTHER_NAMES: readonly OtherName[] = [
   {
     names: ["rb"],
     use: "`qdfs bucket rm`",
-    note: "empty the bucket first with `qdfs rm -r`, which leaves its settings in force",
+    note: "empty the bucket first with `qdfs rm -r`",
   },
   { names: ["rmdir", "rmr"], use: "`qdfs rm -r`", note: "it also deletes what is in the directory" },
   {

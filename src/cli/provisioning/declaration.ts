@@ -1,4 +1,5 @@
 /** Checks everything about a provisioning file that does not depend on the store, and reads its secrets. */
+
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { parseSize } from "../../core/base/units.ts";
@@ -6,6 +7,7 @@ import { webhookIn } from "../../core/bucket-settings/notification-rules.ts";
 import { BUCKET_NAME_RULE, isBucketName } from "../../frontends/buckets/bucket-name.ts";
 import { parseKeep } from "../../frontends/buckets/bucket-options.ts";
 import { isViewName, VIEW_NAME_RULE } from "../../frontends/buckets/view-name.ts";
+import { grantOfPath } from "../../frontends/iam/grants/stored.ts";
 import { allowsAnonymous } from "../../frontends/iam/policy/decide.ts";
 import { parsePolicy } from "../../frontends/iam/policy/parse.ts";
 import { isPublicRead } from "../../frontends/iam/policy/policies.ts";
@@ -21,7 +23,6 @@ import type { XmlShape } from "../../frontends/s3-protocol/xml-shape.ts";
 import { type Environment, readSecretFile, secretOfVariable } from "../../host/local/small-file.ts";
 import {
   type Entry,
-  grantOfPath,
   type HolderValues,
   indexOf,
   type Kind,

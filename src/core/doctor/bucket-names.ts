@@ -1,12 +1,11 @@
-/** Findings about top-level directories that are not valid buckets, and about buckets without a directory. */
+/** Findings about top-level directories that are not valid buckets. */
 import { typedName } from "../base/path.ts";
 import { shellCommand } from "../base/shell.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
-import { leftoverFindings } from "./leftovers.ts";
 import type { Observations } from "./observations.ts";
 
 export function bucketNameFindings(observations: Observations): readonly DoctorFinding[] {
-  return [...hiddenViewFindings(observations), ...invalidNameFindings(observations), ...leftoverFindings(observations)];
+  return [...hiddenViewFindings(observations), ...invalidNameFindings(observations)];
 }
 
 function hiddenViewFindings({ invalidBuckets = [] }: Observations): readonly DoctorFinding[] {

@@ -5,7 +5,6 @@
 
 import type { NodeNumber, Path } from "../base/ids.ts";
 import { formatMany, formatShareOfFiles } from "../base/units.ts";
-import type { LeftoverBucket } from "../bucket-settings/leftover.ts";
 import { alarmAbout } from "../cluster/health/alarm.ts";
 import type { BackupStatus } from "../cluster/health/backup-status.ts";
 import type { DiskProblem } from "../cluster/health/disk-problem.ts";
@@ -153,8 +152,6 @@ export interface Observations {
   readonly endedAllows?:
     | readonly { readonly bucket: string; readonly name: string; readonly isNameReused: boolean }[]
     | undefined;
-  /** Deleted buckets whose settings are still in force (buckets/leftovers.ts). Undefined: they were not checked. */
-  readonly leftoverBuckets?: readonly LeftoverBucket[] | undefined;
   /** Top-level directories that are not valid buckets (buckets/invalid-buckets.ts). Undefined: they were not checked. */
   readonly invalidBuckets?:
     | readonly { readonly path: string; readonly isListed: boolean; readonly hidesView?: true }[]

@@ -87,3 +87,12 @@ export function formatReachChange({ gains, losses, hasOtherConditions }: ReachCh
     ...(hasOtherConditions ? ["will have access under different conditions"] : []),
   ].join(", and ");
 }
+
+export interface FolderGrant {
+  /** A bucket or a folder, with a slash at both ends, as in `/photos/2024/`. */
+  readonly path: string;
+  /** `write` includes reading and deleting. `public` lets everybody download, but not list. */
+  readonly level: "read" | "write" | "public";
+  /** In answers: why the grant does not have its full effect. */
+  readonly obstacle?: string | undefined;
+}

@@ -2,6 +2,7 @@
  * Applies the rules of buckets to every change that a client sends for a command, the library or gRPC. object-writes.ts decides
  * which rules bind the writer. A rule that does not bind it causes a warning if the change bypasses it.
  */
+
 import type { Client } from "../../client/client.ts";
 import type { Mutation, MutationDone, WriteGuard } from "../../client/files/mutate.ts";
 import type { RuleWarning } from "../../client/types.ts";
@@ -18,6 +19,7 @@ import type { Runtime } from "../../core/ports.ts";
 import type { Version } from "../../core/wire/generated/messages.ts";
 import { bucketOf } from "./bucket-name.ts";
 import { BucketSizes } from "./bucket-sizes.ts";
+import { isBucketMarker, refuseIfBucketStays } from "./emptied.ts";
 import { hasBindingRule, KnownRules } from "./known-rules.ts";
 import { bindingSettings, defaultRetention, fitsQuota, growthBytes, WRITE_RULES } from "./object-writes.ts";
 import { RecentValues } from "./recent.ts";
@@ -88,6 +90,18 @@ class RuleGuard implements WriteGuard {
     mutation: Mutation,
     send: (mutation: Mutation) => Promise<MutationDone>,
     bypassed?: RuleWarning[],
+  ): Promise<MutationDone> {
+    const { path, change } = mutation;
+    // A move cannot be refused at its last step. Its bucket is still listed, though without a directory.
+    if (change.remove && !change.remove.moved && isBucketMarker(path) && !this.#purpose.copiesOriginals)
+      return refuseIfBucketStays(this.#client, path).then(() => this.#checked(mutation, send, bypassed));
+    return this.#checked(mutation, send, bypassed);
+  }
+
+  #checked(
+    mutation: Mutation,
+    send: (mutation: Mutation) => Promise<MutationDone>,
+    bypassed: RuleWarning[] | undefined,
   ): Promise<MutationDone> {
     const bucket = bucketOf(mutation.path);
     if (bucket === undefined || this.#rules.hasNone(bucket)) return send(mutation);

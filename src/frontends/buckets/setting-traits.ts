@@ -46,6 +46,7 @@ const SETTINGS = {
   keep: { label: "the retention of a mirror (--keep)", ...NOT_COPIED, saved: true, declared: true },
   pausedNotifications: { label: "notifications", ...NOT_COPIED, saved: true, declared: true },
   createdAtMs: { ...BOOKKEEPING, saved: true },
+  hasConsoleGrants: { ...BOOKKEEPING, saved: true },
   hasImportedIds: { ...BOOKKEEPING, saved: true },
   isPublicByMinioVariable: { ...BOOKKEEPING, saved: false },
   importedFrom: { ...BOOKKEEPING, saved: false },

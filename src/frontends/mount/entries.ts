@@ -5,6 +5,7 @@ import { codeOf } from "../../core/base/errors.ts";
 import { joinPath, ROOT } from "../../core/base/path.ts";
 import { checkedName, markerOf } from "../../core/base/register-name.ts";
 import { fileIdOf } from "../../core/register/file-id.ts";
+import { refuseIfBucketStays } from "../buckets/emptied.ts";
 import { putMarker } from "./attributes.ts";
 import type { Catalogue } from "./catalogue.ts";
 import { MountError } from "./errors.ts";
@@ -97,6 +98,7 @@ export class Entries {
       const node = parent.children?.get(name);
       if (node !== undefined) this.#tree.writable(node);
       if (this.#tree.dirtyWithin(path).length > 0 || !(await this.#catalogue.isEmpty(path))) throw new MountError("ENOTEMPTY");
+      await refuseIfBucketStays(client, markerOf(path));
       await client.remove(markerOf(path), { by });
       this.#catalogue.forget(parent);
       if (node !== undefined) this.unlinked(node);

@@ -21,7 +21,7 @@ export async function findReasonToStayPrivate(client: Client, name: string): Pro
   return undefined;
 }
 
-/** Whether the bucket was public. `qdfs rm -r` leaves its settings in place, and S3's DeleteBucket leaves them in the trash. */
+/** Whether the bucket was public. Its settings are in place if only its directory is gone, and otherwise in the trash. */
 async function readLastAccess(client: Client, name: string, createdAtMs: number): Promise<boolean | undefined> {
   const register = bucketName(`/${name}`);
   const [current, previous] = await keptVersions({ client }, register, { limit: 2 });

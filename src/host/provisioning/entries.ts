@@ -167,7 +167,3 @@ export function indexOf(entries: readonly Entry[]): (kind: string, name: string)
 export function pathOfGrant(grant: string): string {
   return grant.includes("/") ? `/${grant}` : `/${grant}/`;
 }
-
-export function grantOfPath(path: string): string {
-  return path.slice(1).replace(/^([^/]+)\/$/, "$1");
-}

@@ -9,14 +9,13 @@ import { ownStoreFlags } from "../../core/doctor/other-port.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { type Bucket, Buckets } from "../../frontends/buckets/buckets.ts";
 import { statusOf } from "../../frontends/buckets/versions.ts";
-import { grantOfPolicy } from "../../frontends/console/access/grant-changes.ts";
-import type { FolderGrant } from "../../frontends/console/models/grant-model.ts";
+import { grantNamed, grantsAsStated } from "../../frontends/iam/grants/stored.ts";
 import { lapsedPolicies } from "../../frontends/iam/policy/authors.ts";
 import { formatPolicy, type Policy } from "../../frontends/iam/policy/parse.ts";
 import { Policies, type StoredPolicy, statementsInForce } from "../../frontends/iam/policy/policies.ts";
 import { readUsers } from "../../frontends/iam/users/administration.ts";
 import { type Group, isFromMinio, NO_USERS, type User, type Users } from "../../frontends/iam/users/model.ts";
-import { type BucketValues, type Entry, grantOfPath, type HolderValues, indexOf, type PolicyValue } from "./entries.ts";
+import { type BucketValues, type Entry, type HolderValues, indexOf, type PolicyValue } from "./entries.ts";
 
 const BUCKETS_IN_FLIGHT = 32;
 
@@ -88,22 +87,14 @@ function bucketValues(settings: BucketSettings, nowMs: number): Omit<BucketValue
   };
 }
 
-/** The grant that a policy stands for, if the web console or a provisioning file has made the policy for that purpose. */
-export function grantNamed(all: Users, policy: string): FolderGrant | undefined {
-  return /^(read|write)-/.test(policy) ? grantOfPolicy(all, policy) : undefined;
-}
-
 /** Policies that stand for somebody's grants are no entries of their own. */
 export function userEntries(all: Users): readonly Entry[] {
   const attached = new Set([...all.users.values(), ...all.groups.values()].flatMap(({ policies }) => policies));
   const grants = new Map([...attached].map((name) => [name, grantNamed(all, name)]));
   const holderValues = ({ isEnabled, policies }: User | Group): HolderValues => {
-    const granted = (wanted: FolderGrant["level"]): string[] => {
-      const found = policies.flatMap((name) => grants.get(name) ?? []).filter(({ level }) => level === wanted);
-      return [...new Set(found.map(({ path }) => grantOfPath(path)))].sort();
-    };
+    const held = policies.flatMap((name) => grants.get(name) ?? []);
     const others = policies.filter((name) => grants.get(name) === undefined);
-    return { enabled: isEnabled, read: granted("read"), write: granted("write"), policies: others };
+    return { enabled: isEnabled, read: grantsAsStated(held, "read"), write: grantsAsStated(held, "write"), policies: others };
   };
   const absent = false;
   return [

@@ -1,12 +1,12 @@
 /** Turns the users, groups, policies and service accounts of a provisioning file into one change. Pure. */
 
-import { attachGrant, removeIfUnused } from "../../frontends/console/access/grant-changes.ts";
+import { attachGrant } from "../../frontends/console/access/grant-changes.ts";
+import { grantNamed, removeIfUnused } from "../../frontends/iam/grants/stored.ts";
 import * as changes from "../../frontends/iam/users/changes.ts";
 import { isAttached } from "../../frontends/iam/users/draft.ts";
 import { isFromMinio, MINIO_ID_PREFIX } from "../../frontends/iam/users/model.ts";
 import { type Entry, type HolderValues, ofKind, pathOfGrant } from "./entries.ts";
 import type { Place } from "./parsed-file.ts";
-import { grantNamed } from "./stored-entries.ts";
 
 const NEEDS_SECRET = "it does not exist yet, so it needs secret-key-env or secret-key-file";
 const NO_RIGHTS = { read: [], write: [], policies: [] };

@@ -140,7 +140,6 @@ test("a mistake that depends on the store is named with its line before anything
     await expect(store.apply(`[buckets.good]\n[users.anna]\nsecret-key-env = "ANNA_SECRET"\n${mistake}`)).rejects.toThrow(
       `store.toml:${message}`,
     );
-  expect((await store.client.refreshMap()).storeLevel ?? 0).toBe(0);
   expect(await store.versionsOf("bucket /good", PROVISIONED)).toEqual([undefined, undefined]);
   expect((await store.exported()).warnings).toEqual([
     'the bucket "copy" is left out, because a mirror fills it',
@@ -242,8 +241,8 @@ test("a bucket whose directory is gone is exported, and gets the stated values",
   await store.client.remove("/abc/");
   await store.ok("PUT", "/old?acl", "", { "x-amz-acl": "public-read" });
   const { tables, warnings } = await store.exported();
-  expect([tables.buckets, tables.users.anna.write]).toEqual([{ old: { "public-acls": "honor" } }, undefined]);
-  expect(warnings).toEqual([expect.stringContaining("public ACLs"), expect.stringContaining("its bucket is gone")]);
+  expect(tables.buckets).toMatchObject({ abc: { keep: "30d" }, old: { "public-acls": "honor" } });
+  expect(warnings).toEqual([expect.stringContaining("public ACLs")]);
   const again = '[buckets.abc]\nkeep = "off"\npolicy = "off"\nversions = "off"\nobject-lock = "off"';
   await store.apply(again);
   expect(await store.apply(again, { dryRun: true })).toBe("");

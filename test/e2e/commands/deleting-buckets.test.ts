@@ -1,4 +1,4 @@
-/** What commands say when they empty the top directory or leave a bucket's settings behind. Their advice is run as printed. */
+/** What commands say when they empty the top directory or a bucket. Their advice is run as printed. */
 import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -54,10 +54,7 @@ async function follow(text: string, verb: string): Promise<void> {
   await cluster.ok(command.trim().replaceAll("'", "").split(" "), ELSEWHERE);
 }
 
-async function leftovers(): Promise<unknown[]> {
-  const { findings } = JSON.parse((await cluster.run(["doctor", "--json"])).stdout);
-  return findings.filter(({ kind }) => kind === "leftover-bucket-settings");
-}
+const listed = async (): Promise<string[]> => (await buckets.list()).map(({ name }) => name);
 
 test.each([
   ["-r /", true],
@@ -89,7 +86,7 @@ test.each(LONG ? ["home:/", "home:/*"] : ["home:/"])(
   async (path) => {
     const { stderr } = await cluster.ok(["rm", "-rfq", path], ELSEWHERE);
     expect(stderr).toStartWith("warning: this command deletes every file under /");
-    expect(stderr).toContain("the bucket photos is gone");
+    expect(await listed()).toEqual(["photos"]);
     expect(stderr).not.toContain("no trash");
     expect(await files()).toEqual([]);
     await follow(stderr, "restore");
@@ -184,27 +181,32 @@ test("the warning names the buckets without a trash, hides a token, and its undo
   await buckets.remove("cache", "");
 });
 
-test("rm -r and doctor name the settings of a deleted bucket, even after a purge, until bucket rm deletes them", async () => {
-  await buckets.change("photos", () => ({ lifecycle: [{ id: "old", prefix: "", tags: {}, expireAfterMs: 86_400_000 }] }), "");
-  await buckets.create("plain", "");
-  expect((await cluster.ok(["rm", "-r", "/plain", "/photos/*"])).stderr).not.toContain("warning");
-  expect(await leftovers()).toEqual([]);
-  const { stderr } = await cluster.ok(["rm", "-r", "home:/photos"]);
-  expect(stderr).toContain("new files under that name: public access, lifecycle rules\n");
-  await cluster.ok(["purge", "--trash", "/photos"]);
-  expect(await leftovers()).toMatchObject([{ severity: "warning", examples: ["photos: public access, lifecycle rules"] }]);
+test.each([[[]], [["--grpc"]]])("rm -r %j leaves a bucket listed with its settings, until bucket rm deletes it", async (flags) => {
+  const lifecycle = [{ id: "old", prefix: "", tags: {}, expireAfterMs: 86_400_000 }];
+  await buckets.create("share", "", false, { publicRead: true, lifecycle });
+  for (const path of ["/share/a", "/plain/a"]) await client.put(path, Buffer.from("x"));
+  const { stderr } = await cluster.ok(["rm", "-r", ...flags, "home:/share", "home:/plain"]);
+  expect(await listed()).not.toContain("plain");
+  expect(await buckets.list()).toContainEqual(expect.objectContaining({ name: "share", publicRead: true, lifecycle }));
+  expect((await client.names("/share/")).entries.map(({ name }) => name)).toEqual(["/share/"]);
   await follow(stderr, "bucket rm");
-  expect(await buckets.readSettings("photos")).toBeUndefined();
-  expect(await leftovers()).toEqual([]);
+  expect([await buckets.readSettings("share"), (await listed()).includes("share")]).toEqual([undefined, false]);
 });
 
-test("a bucket with versions, which bucket rm refuses, gets advice that works", async () => {
-  await cluster.ok(["bucket", "create", "versioned", "--versions", "on"]);
-  await client.put("/versioned/a", Buffer.from("x"));
-  const { stderr } = await cluster.ok(["rm", "-r", "home:/versioned"]);
-  expect(await leftovers()).toMatchObject([{ severity: "note", examples: ["versioned: versioning"] }]);
-  await follow(stderr, "mkdir");
-  expect((await buckets.list()).map(({ name }) => name)).toContain("versioned");
+test("settings without a directory are listed in order, and a bucket that is created again does not inherit their access", async () => {
+  for (const name of ["lost", "zz-lost"]) {
+    await buckets.create(name, "", false, { publicRead: true });
+    await client.remove(`/${name}/`);
+  }
+  const all = await listed();
+  expect(all).toEqual(expect.arrayContaining(["lost", "photos", "zz-lost"]));
+  const paged: string[] = [];
+  for (let page = await buckets.list({ limit: 1 }); page.length > 0; page = await buckets.list({ limit: 1, after: paged.at(-1) }))
+    paged.push(page[0].name);
+  expect([all, paged]).toEqual([all.toSorted(), all]);
+  await buckets.create("lost", "");
+  expect((await buckets.readSettings("lost"))?.publicRead).toBe(false);
+  for (const name of ["lost", "zz-lost"]) await cluster.ok(["bucket", "rm", name]);
 });
 
 test("mv names the settings that stay behind, and the command that deletes them", async () => {
@@ -212,6 +214,7 @@ test("mv names the settings that stay behind, and the command that deletes them"
   await client.put("/site/page", Buffer.from("x"));
   const { stderr } = await cluster.ok(["mv", "home:/site", "home:/archive"]);
   expect(stderr).toContain("stay with the name /site: public access");
+  expect(await client.head("/site/")).toBeDefined();
   await follow(stderr, "bucket rm");
   expect(await buckets.readSettings("site")).toBeUndefined();
   expect(await files()).toContain("/archive/page");
@@ -223,6 +226,7 @@ test("purge says when it covers the whole cluster", async () => {
 
 test("no undo is promised if no file has a trash", async () => {
   await cluster.ok(["rm", "-r", "/"]);
+  for (const name of await listed()) await buckets.remove(name, "");
   await buckets.create("scratch", "", false, { hasNoTrash: true });
   const { stderr } = await cluster.ok(["rm", "-r", "/"]);
   expect(stderr).toContain("The trash will keep none of these files.");

@@ -4,6 +4,7 @@ import type { Path } from "../../../core/base/ids.ts";
 import { markerOf } from "../../../core/base/register-name.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { checkBucketRename } from "../../../frontends/buckets/bucket-rename.ts";
+import { staysWhenEmptied } from "../../../frontends/buckets/emptied.ts";
 import { looksLikeFile } from "../../../host/sync/collisions.ts";
 import { TwoPathsCommand } from "../../base/two-paths-command.ts";
 import { compatibilityFlag } from "../../flags/options.ts";
@@ -27,7 +28,8 @@ export class MvCommand extends TwoPathsCommand {
       A directory is moved recursively, one file at a time. After an interruption, use -T and the whole new name to move the
       rest, as in \`mv -T /photos /archive/photos\`.
 
-      The settings of a bucket stay with its old name. So a bucket with versioning, object lock or a policy cannot be moved.
+      A bucket with settings stays behind, empty, until \`qdfs bucket rm\`. Its files do not get these settings, so a bucket with
+      versioning, object lock or a policy cannot be moved.
 
       Permissions depend on the path of a file, and do not move with it. If the move changes who can read, list, write or delete
       the files, a warning says so before anything is moved. In a secure cluster, the warning covers users, keys and tokens only
@@ -57,7 +59,7 @@ export class MvCommand extends TwoPathsCommand {
   protected override async checkTree(client: Client, output: Output, from: Path, to: Path): Promise<void> {
     const warning = await checkBucketRename(client, from);
     if (warning !== undefined) {
-      const fix = shellCommand`qdfs bucket rm ${sameClusterFlags(this)} ${from.slice(1)}   # deletes the settings after the move`;
+      const fix = shellCommand`qdfs bucket rm ${sameClusterFlags(this)} ${from.slice(1)}   # deletes the empty bucket after the move`;
       output.warning(`${warning}\n  ${fix}`, { path: from, settings: warning, fix: [fix] });
     }
     await this.#warnOfAccess(client, output, markerOf(from), markerOf(to));
@@ -74,6 +76,6 @@ export class MvCommand extends TwoPathsCommand {
   }
 
   protected override async carry(client: Client, { path: from }: TypedFile, to: Path, by: string) {
-    return await client.move(from, to, { by });
+    return await ((await staysWhenEmptied(client, from)) ? client.copy(from, to, { by }) : client.move(from, to, { by }));
   }
 }

@@ -16,6 +16,7 @@ import { WriteCommand } from "../../base/write-command.ts";
 import { compatibilityFlag } from "../../flags/options.ts";
 import { type Location, NAMED, parseLocation } from "../../locations/clusters.ts";
 import type { Deletion } from "../../locations/deletion-warnings.ts";
+import { noteStayingBucket } from "../../locations/staying-bucket.ts";
 import { sweptBySync } from "../../locations/top-directory.ts";
 import type { Output } from "../../output/output.ts";
 import { copyTree } from "../../transfers/tree-report.ts";
@@ -45,8 +46,8 @@ export class SyncCommand extends WriteCommand {
       Each file is replaced atomically, but the directory as a whole is not. After an interruption, run the same command again.
 
       --delete deletes nothing if a file could not be copied, or if SOURCE has no files, which may mean that a disk is not
-      mounted. Before it deletes whole buckets from qdfs:/, the command warns, names the buckets without a trash, and prints the
-      command that brings the files back. Their settings stay in force until \`qdfs bucket rm\`.
+      mounted. Before it empties whole buckets in qdfs:/, the command warns, names the buckets without a trash, and prints the
+      command that brings the files back. A bucket with settings stays, empty, until \`qdfs bucket rm\`.
 
       On a case-insensitive file system, a file whose name has changed only in case is renamed. Of two names that differ only in
       case, the second is skipped, and the command fails.
@@ -94,7 +95,13 @@ export class SyncCommand extends WriteCommand {
       const from = sideOf(client, this.source, source, { ignored, refusesFile: true });
       if (source !== undefined && target !== undefined && client.map.clusterId === other.map.clusterId)
         refuseOverlap(parseDirectoryPath(source.path), parseDirectoryPath(target.path), this.deletes, ignored);
-      const to = sideOf(other, this.target, target, { ignored, refusesCollisions: !this.force, withAbandoned: true });
+      const deletion = { cluster: target?.cluster ?? this.cluster, supernode: this.supernode, dryRun: this.dryRun };
+      const to = sideOf(other, this.target, target, {
+        ignored,
+        refusesCollisions: !this.force,
+        withAbandoned: true,
+        onBucketStays: (bucket) => noteStayingBucket(output, deletion, bucket),
+      });
       await this.#checkFilters(output, {
         roots: [...spellingsOf(this.source, source), ...spellingsOf(this.target, target)],
         scan: async (see) => {
@@ -108,7 +115,6 @@ export class SyncCommand extends WriteCommand {
           await readThrough(sideOf(other, this.target, target, { ignored: watching(false) }));
         },
       });
-      const deletion = { cluster: target?.cluster ?? this.cluster, supernode: this.supernode, dryRun: this.dryRun };
       const swept = (await this.#sweptFromTop(client, source, other, target).catch(ignoreFailure)) ?? [];
       await warnBefore(other, output, deletion, swept);
       const lacks = new LackingProperties();
@@ -124,12 +130,6 @@ export class SyncCommand extends WriteCommand {
       if (lacks.text !== "") output.notice(`the copy ${this.dryRun ? "would lack" : "lacks"} ${lacks.text}`);
       if (source !== undefined) output.notice(NOT_A_BACKUP);
       if (output.options.json) output.row({ event: "done", ...report.totals, ...(lacks.text !== "" && { lacks: lacks.kinds }) });
-      await warnAfter(
-        other,
-        output,
-        deletion,
-        swept.filter(({ name }) => !to.occupied.has(name)),
-      );
       return report.finish();
     });
   }
@@ -168,12 +168,6 @@ async function warnBefore(client: Client, output: Output, deletion: Deletion, sw
   const more = swept.length > names.length ? ` and ${swept.length - names.length} more` : "";
   const { warnOfEmptying } = await import("../../locations/deletion-warnings.ts");
   await warnOfEmptying(client, output, deletion, `from the top directory what the source lacks: ${names.join(", ")}${more}`);
-}
-
-async function warnAfter(client: Client, output: Output, deletion: Deletion, swept: readonly TreeItem[]): Promise<void> {
-  const buckets = swept.filter(({ kind }) => kind === "directory").map(({ name }) => name);
-  if (buckets.length === 0) return;
-  await (await import("../../locations/deletion-warnings.ts")).warnOfLeftovers(client, output, deletion, buckets);
 }
 
 function spellingsOf(text: string, location: Location | undefined): readonly string[] {

@@ -6,6 +6,7 @@
 import { QdfsError } from "../../../core/base/errors.ts";
 import { markerOf } from "../../../core/base/register-name.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
+import { grantsIn, withGrant } from "../../iam/grants/statements.ts";
 import { S3Keys } from "../../iam/keys/s3-keys.ts";
 import { lapsedPolicies } from "../../iam/policy/authors.ts";
 import { POLICY_BYTES_MAX, parsePolicy } from "../../iam/policy/parse.ts";
@@ -19,7 +20,6 @@ import type { BucketPolicy } from "../models/admin-model.ts";
 import type { ConsoleRequest } from "../requests/call.ts";
 import { atField, changedMeanwhile, fieldError, fieldsIn, fingerprintOf, isOn } from "../requests/fields.ts";
 import { onBucket, onFolder } from "../requests/needs.ts";
-import { grantsIn, withGrant } from "./grant-statements.ts";
 
 /** Managers also see the Allow statements of a policy whose author is gone, so that saving the form does not drop them. */
 export async function bucketPolicy(request: ConsoleRequest, name: string): Promise<BucketPolicy> {

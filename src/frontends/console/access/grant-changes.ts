@@ -4,17 +4,15 @@
  */
 
 import { markerOf } from "../../../core/base/register-name.ts";
+import type { FolderGrant } from "../../../core/views/reach.ts";
 import { bucketOf } from "../../buckets/bucket-name.ts";
+import { grantsIn, NO_ACCESS, withGrant } from "../../iam/grants/statements.ts";
+import { grantOfPolicy, removeIfUnused } from "../../iam/grants/stored.ts";
 import { type Owner, requireVisible, updateAs } from "../../iam/service-accounts.ts";
 import * as changes from "../../iam/users/changes.ts";
-import { isAttached } from "../../iam/users/draft.ts";
-import type { Users } from "../../iam/users/model.ts";
 import { isSamePolicy, policyNamed } from "../../iam/users/named-policies.ts";
-import { isSelectable } from "../../iam/users/sign-ins.ts";
-import type { FolderGrant } from "../models/grant-model.ts";
 import type { ConsoleRequest } from "../requests/call.ts";
 import { changedMeanwhile, fieldError, fingerprintOf, type SentFields } from "../requests/fields.ts";
-import { grantsIn, NO_ACCESS, withGrant } from "./grant-statements.ts";
 
 /** Folders whose names have no ASCII letters all give a policy the same name. Beyond this count, a digest tells them apart. */
 const NAMESAKES_MAX = 9;
@@ -25,9 +23,12 @@ interface WantedGrant {
   readonly level: "read" | "write" | undefined;
 }
 
-/** Parses the fields of a form. The bucket must exist, except for the level `none`. @throws QdfsError BAD_USAGE */
+/**
+ * Parses the fields of a form. Except for the level `none`, the bucket must exist, and is marked as having grants.
+ * @throws QdfsError BAD_USAGE
+ */
 export async function wantedGrant(
-  { rights, buckets }: ConsoleRequest,
+  { rights, buckets, by }: ConsoleRequest,
   { path: typed = "", level = "read" }: SentFields<"path" | "level">,
 ): Promise<WantedGrant> {
   const path = markerOf(typed.replace(/^\/?/, "/"));
@@ -37,13 +38,8 @@ export async function wantedGrant(
   const known = rights.isManager ? await buckets.list() : await rights.visibleBuckets();
   if (!known.some(({ name }) => name === bucket) || /[*?$]/.test(bucket))
     throw fieldError("path", `${rights.isManager ? "There is" : "You can see"} no bucket called ${JSON.stringify(bucket)}.`);
+  if (rights.isManager) await buckets.change(bucket, () => ({ hasConsoleGrants: true }), by, { skipsSame: true });
   return { path, level };
-}
-
-/** The grant of a named policy that consists of nothing else. */
-export function grantOfPolicy(all: Users, name: string): FolderGrant | undefined {
-  const text = policyNamed(all, name)?.text ?? "";
-  return grantsIn(text).find(({ path, level }) => isSamePolicy(text, withGrant("", path, level)));
 }
 
 export function setGrant(holder: changes.Holder, { path, level }: WantedGrant): changes.Change {
@@ -68,11 +64,6 @@ export function attachGrant(holder: changes.Holder, { path, level }: FolderGrant
       name = count <= NAMESAKES_MAX ? `${base}-${count}` : `${base}-${fingerprintOf(`${count}${path}`)}`;
     return changes.inOrder(changes.putPolicy(name, text), changes.attachPolicies(holder, [name]))(before, context);
   };
-}
-
-export function removeIfUnused(name: string): changes.Change {
-  return (before, context) =>
-    isAttached(before, name) || isSelectable(before, name) ? before : changes.removePolicy(name)(before, context);
 }
 
 export function setGrantOfKey(owner: Owner, accessKey: string, { path, level }: WantedGrant): changes.Change {

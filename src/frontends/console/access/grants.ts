@@ -1,18 +1,19 @@
 /** The web console's API calls that give users, groups and service accounts access to a bucket or a folder. */
 
 import { ignoreFailure } from "../../../core/base/errors.ts";
-import { ABILITIES, type Ability, type Reach, reachBy, reachesAnything } from "../../../core/views/reach.ts";
+import { ABILITIES, type Ability, type FolderGrant, type Reach, reachBy, reachesAnything } from "../../../core/views/reach.ts";
 import { type Audience, audienceOf } from "../../iam/bucket-access.ts";
 import type { AnyCaller } from "../../iam/effective-grants.ts";
+import { grantsIn } from "../../iam/grants/statements.ts";
+import { grantOfPolicy } from "../../iam/grants/stored.ts";
 import { obstacleAt, placeAt, reachAt } from "../../iam/reach/places.ts";
 import type { Owner } from "../../iam/service-accounts.ts";
 import { readUsers } from "../../iam/users/administration.ts";
 import { text } from "../buckets/query.ts";
-import type { FolderGrant, GranteeAccess, SavedGrant } from "../models/grant-model.ts";
+import type { GranteeAccess, SavedGrant } from "../models/grant-model.ts";
 import { type ConsoleRequest, notManager } from "../requests/call.ts";
 import { fieldError, fieldsIn } from "../requests/fields.ts";
-import { grantOfPolicy, setGrant, setGrantOfKey, wantedGrant } from "./grant-changes.ts";
-import { grantsIn } from "./grant-statements.ts";
+import { setGrant, setGrantOfKey, wantedGrant } from "./grant-changes.ts";
 import { changeUsers } from "./users.ts";
 
 const GRANTED: Readonly<Record<string, readonly Ability[]>> = { read: ["read", "list"], write: ABILITIES };

@@ -6,6 +6,7 @@ import { ROOT } from "../../../core/base/path.ts";
 import { markerOf } from "../../../core/base/register-name.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
 import { NO_REACH, reachBy, reachIn, regionOf } from "../../../core/views/reach.ts";
+import { grantsIn } from "../../iam/grants/statements.ts";
 import { shownPolicy } from "../../iam/policy/policies.ts";
 import { obstacleAt, type Place, publicSources, reachAt } from "../../iam/reach/places.ts";
 import { publicRegions } from "../../iam/reach/public.ts";
@@ -13,7 +14,6 @@ import { mayBePublic, placeOf } from "../buckets/public-reach.ts";
 import type { PublicAccess, PublicPrefix, PublicRegion } from "../models/grant-model.ts";
 import type { ConsoleRequest, UncheckedRequest } from "../requests/call.ts";
 import { onBucket, onFolder } from "../requests/needs.ts";
-import { grantsIn } from "./grant-statements.ts";
 
 /** The folders that were made public with the web console. */
 function publishedFolders({ audited }: Place): readonly string[] {

@@ -8,6 +8,7 @@ import { applyOptions, optionsOf, parseOptions } from "../../buckets/bucket-opti
 import type { Bucket as StoredBucket } from "../../buckets/buckets.ts";
 import { openedByAcls } from "../../buckets/public-acls.ts";
 import { usageOf } from "../../buckets/usage.ts";
+import { endGrantsWith } from "../../iam/grants/ending.ts";
 import { requireMayGrant, requireMayRemove } from "../../iam/no-widening.ts";
 import { type BucketSize, SETTING_ACTIONS } from "../models/admin-model.ts";
 import type { Bucket, MeasuredBucket } from "../models/model.ts";
@@ -93,7 +94,8 @@ export async function removeBucket(request: ConsoleRequest, name: string): Promi
     requireMayRemove(authorizer.context, policy);
   }
   await removeLoneMarkers(request, name);
-  await request.buckets.remove(name, request.by).catch(async (error: unknown) => {
+  const endGrants = endGrantsWith(request.client, request.runtime, name, request.by);
+  await request.buckets.remove(name, request.by, endGrants).catch(async (error: unknown) => {
     const isNotEmpty = error instanceof BucketError && error.code === "BucketNotEmpty";
     throw isNotEmpty && (await keepsOnlyMoved(request, name).catch(ignoreFailure))
       ? new QdfsError("WRONG_STATE", KEEPS_MOVED)

@@ -14,7 +14,6 @@ import { invalidBuckets } from "../../buckets/invalid-buckets.ts";
 import { keepingBuckets } from "../../buckets/keeping.ts";
 import { keepsRecentVersions } from "../../buckets/large-files.ts";
 import { trashOfBuckets } from "../../buckets/large-trash.ts";
-import { allLeftovers } from "../../buckets/leftovers.ts";
 import { bucketsWithPausedRules } from "../../buckets/paused-rules.ts";
 import { provisionProblems } from "../../buckets/provision-record.ts";
 import { publicAcls } from "../../buckets/public-acls.ts";
@@ -59,7 +58,6 @@ export async function examineSettings(
     endedAllows: await endedAllows(client, runtime, readPolicies),
     lapsedPolicies: await lapsedPolicies(client, runtime, readPolicies),
     invalidBuckets: await invalidBuckets(client, runtime, lister),
-    leftoverBuckets: buckets && (await allLeftovers(client, runtime, buckets)),
     keeping: await keepingBuckets(client, runtime, lister),
     withFewerVersions:
       buckets &&

@@ -1,14 +1,5 @@
 /** The JSON types of the web console's calls that give access to a bucket or a folder. Server and browser both use them. */
-import type { Reach, Region } from "../../../core/views/reach.ts";
-
-export interface FolderGrant {
-  /** A bucket or a folder, with a slash at both ends, as in `/photos/2024/`. */
-  readonly path: string;
-  /** `write` includes reading and deleting. `public` lets everybody download, but not list. */
-  readonly level: "read" | "write" | "public";
-  /** In answers: why the grant does not have its full effect. */
-  readonly obstacle?: string | undefined;
-}
+import type { FolderGrant, Reach, Region } from "../../../core/views/reach.ts";
 
 export interface Grantee {
   /** A `key` is a service account, and its name is its access key. */

@@ -2,6 +2,8 @@
 
 import { withOwnership } from "../../../core/bucket-settings/acl-consent.ts";
 import { OWNERSHIPS } from "../../../core/bucket-settings/settings.ts";
+import { isOpen } from "../../../core/cluster/accounts.ts";
+import { endingOfGrants } from "../../iam/grants/ending.ts";
 import { requireMayRemove } from "../../iam/no-widening.ts";
 import { OWNER } from "../../s3-protocol/attributes.ts";
 import { XmlNode } from "../../s3-protocol/parse-xml.ts";
@@ -44,13 +46,23 @@ export async function getLocation(call: Call): Promise<S3Response> {
   return { body: xml("LocationConstraint", call.region === "us-east-1" ? "" : call.region) };
 }
 
-export async function deleteBucket({ buckets, policies, authorizer, request: { bucket }, by }: Call): Promise<S3Response> {
+export async function deleteBucket(call: Call): Promise<S3Response> {
+  const { buckets, policies, authorizer, by } = call;
+  const { bucket } = call.request;
   // Deleting a bucket also deletes its policy, which requires the permission to change policies.
   const policy = await policies.of(bucket);
   if (policy !== undefined) await authorizer.requirePolicyRight(bucket);
   requireMayRemove(authorizer.context, policy);
-  await buckets.remove(bucket, by);
+  await buckets.remove(bucket, by, () => endGrants(call));
   return { status: 204 };
+}
+
+/** The gateway does this with the account of the users, because the caller need not be allowed to manage them. */
+async function endGrants({ callers: { register }, owners, request, by }: Call): Promise<void> {
+  if (register === undefined) return;
+  const ending = await endingOfGrants(owners.gateway.client, (await register.read()).users, request.bucket);
+  const isS3Key = (name: string): boolean => owners.hasKeyNamed(name);
+  if (ending !== undefined) await register.change(ending, { isS3Key, ...(isOpen(owners.gateway.client.map) && { by }) });
 }
 
 export async function listBuckets(call: Call): Promise<S3Response> {

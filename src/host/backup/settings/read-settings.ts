@@ -109,7 +109,7 @@ async function withSecrets(client: Client, listed: readonly ListedKey[]): Promis
   return { keys, warnings };
 }
 
-/** Deleted directories are included, because `qdfs rm -r` leaves a bucket's settings, its policy and its S3 versions. */
+/** Deleted directories are included, because a bucket's settings, its policy and its S3 versions can lack a directory. */
 async function topDirectories(client: Client, runtime: Runtime): Promise<readonly string[]> {
   const names: string[] = [];
   for (let after = "", more = true; more; ) {

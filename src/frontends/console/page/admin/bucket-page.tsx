@@ -74,7 +74,10 @@ function Removal({ name }: { readonly name: string }) {
       onConfirm={remove}
     >
       <p>The bucket must have no files. If it has had versioning, empty its trash first.</p>
-      <p>Its settings, rules and policy are deleted, too, and its incomplete uploads are aborted.</p>
+      <p>
+        Its settings, rules and policy are deleted, too. The access that was given to it here ends, and its incomplete uploads are
+        aborted.
+      </p>
     </ConfirmButton>
   );
 }

@@ -1,8 +1,8 @@
 /** Gives users, groups and keys access to a bucket or a folder, without a policy document. */
 
 import { useEffect, useState } from "preact/hooks";
-import { formatReach } from "../../../../core/views/reach.ts";
-import type { FolderGrant, Grantee, GranteeAccess, SavedGrant } from "../../models/grant-model.ts";
+import { type FolderGrant, formatReach } from "../../../../core/views/reach.ts";
+import type { Grantee, GranteeAccess, SavedGrant } from "../../models/grant-model.ts";
 import type { Bucket } from "../../models/model.ts";
 import { ConfirmButton } from "../common/dialog.tsx";
 import { Choice, type Fields, Form, Input, type Question } from "../common/form.tsx";

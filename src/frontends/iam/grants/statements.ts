@@ -2,12 +2,14 @@
  * Translates between grants, such as "read /photos/2024/", and policy statements. A statement counts as part of a grant only if
  * it is exactly what this file would write, including its Sid. All other statements are left as they are. Pure.
  */
+
+import { createHash } from "node:crypto";
+import { QdfsError } from "../../../core/base/errors.ts";
 import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
-import { listOf, parseDocument, type StatementSource } from "../../iam/policy/parse.ts";
-import { publicReadStatement } from "../../iam/policy/policies.ts";
-import { isSamePolicy } from "../../iam/users/named-policies.ts";
-import type { FolderGrant } from "../models/grant-model.ts";
-import { fieldError, fingerprintOf } from "../requests/fields.ts";
+import type { FolderGrant } from "../../../core/views/reach.ts";
+import { listOf, parseDocument, type StatementSource } from "../policy/parse.ts";
+import { publicReadStatement } from "../policy/policies.ts";
+import { isSamePolicy } from "../users/named-policies.ts";
 
 const ARN = "arn:aws:s3:::";
 const VERSION = "2012-10-17";
@@ -30,8 +32,9 @@ export const NO_ACCESS: string = JSON.stringify({
 function statementsOf({ path, level }: FolderGrant): readonly StatementSource[] {
   const [, bucket = "", prefix = ""] = /^\/([^/]+)\/(.*)$/s.exec(path) ?? [];
   const pattern = `${prefix.replace(/[*?$]/g, (sign) => `\${${sign}}`)}*`;
+  const digest = createHash("sha256").update(JSON.stringify(path)).digest("hex").slice(0, 16);
   const allow = (part: string, Action: string[], resource: string): StatementSource => {
-    return { Sid: `Qdfs${part}${fingerprintOf(path)}`, Effect: "Allow", Action, Resource: [ARN + resource] };
+    return { Sid: `Qdfs${part}${digest}`, Effect: "Allow", Action, Resource: [ARN + resource] };
   };
   if (level === "public" && prefix === "") return publicReadStatement(bucket).map(({ source }) => source);
   if (level === "public") return [{ ...allow("Public", ["s3:GetObject"], `${bucket}/${pattern}`), Principal: { AWS: ["*"] } }];
@@ -74,7 +77,9 @@ export function withGrant(text: string, path: string, level: FolderGrant["level"
   const isEmpty = text === "" || isSamePolicy(text, NO_ACCESS);
   const { version, id, sources } = isEmpty ? { version: VERSION, id: undefined, sources: [] } : parseDocument(text);
   if (level !== undefined && version !== VERSION && /[*?$]/.test(path))
-    throw fieldError("path", `Only a policy of the version ${VERSION} can name a folder with *, ? or $ in its name.`);
+    throw new QdfsError("BAD_USAGE", `Only a policy of the version ${VERSION} can name a folder with *, ? or $ in its name.`, {
+      field: "path",
+    });
   const old = grantsIn(text).flatMap((grant) => (grant.path === path ? statementsOf(grant) : []));
   const Statement = [...sources.filter((one) => !includes(old, one)), ...(level ? statementsOf({ path, level }) : [])];
   return Statement.length === 0 ? "" : JSON.stringify({ Version: version, Id: id, Statement });

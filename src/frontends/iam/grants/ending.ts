@@ -1,0 +1,76 @@
+/**
+ * Ends the grants of a bucket that is being deleted, so that they do not open a later bucket of that name. What a provisioning
+ * file declares stays, because a start creates its bucket again, but does not repeat its grants.
+ */
+import type { Client } from "../../../client/client.ts";
+import { codeOf } from "../../../core/base/errors.ts";
+import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
+import { USERS_ACCOUNT } from "../../../core/cluster/accounts.ts";
+import type { EndGrants } from "../../buckets/buckets.ts";
+import { claimOf, provisionRegister, standingOf } from "../../buckets/provision-record.ts";
+import { readSnapshot } from "../users/account.ts";
+import { UserAdministration } from "../users/administration.ts";
+import * as changes from "../users/changes.ts";
+import type { Users } from "../users/model.ts";
+import type { UsersRuntime } from "../users/register.ts";
+import { grantsIn, NO_ACCESS, withGrant } from "./statements.ts";
+import { grantNamed, grantsAsStated, removeIfUnused } from "./stored.ts";
+
+type IsDeclared = (kind: string, name: string, field: string, value: unknown) => boolean;
+
+/** The change that ends the grants of `bucket`. Undefined: these users have none. `client` reads the record of provisioning. */
+export async function endingOfGrants(client: Client, users: Users, bucket: string): Promise<changes.Change | undefined> {
+  if (stepsFor(users, bucket, () => false).length === 0) return undefined;
+  const record = (await provisionRegister(client).read())?.value;
+  const isDeclared: IsDeclared = (...field) => record !== undefined && standingOf(record, claimOf(record, ...field)) === "latest";
+  return (before, context) => changes.inOrder(...stepsFor(before, bucket, isDeclared))(before, context);
+}
+
+/** For commands and the web console. A token that may not change users cannot delete a bucket that is marked as having grants. */
+export function endGrantsWith(client: Client, runtime: UsersRuntime, bucket: string, by: string): EndGrants {
+  return async ({ hasConsoleGrants }) => {
+    const users = await usersIfAllowed(client, runtime);
+    if (users === undefined && hasConsoleGrants) {
+      const message =
+        "The web console has given users access to the bucket. Only an administrator or an S3 client can delete it.";
+      throw new BucketError("AccessDenied", message, { BucketName: bucket });
+    }
+    const ending = users && (await endingOfGrants(client, users, bucket));
+    if (ending !== undefined) await new UserAdministration(client, runtime, by).change(ending);
+  };
+}
+
+async function usersIfAllowed(client: Client, runtime: UsersRuntime): Promise<Users | undefined> {
+  // The attempt of such a token would appear as a refusal in the audit log.
+  if (client.grant?.role === "writer" && client.grant.name !== USERS_ACCOUNT) return undefined;
+  try {
+    return (await readSnapshot(client, runtime)).users;
+  } catch (error) {
+    if (codeOf(error) !== "ACCESS_DENIED") throw error;
+    return undefined;
+  }
+}
+
+function stepsFor(all: Users, bucket: string, isDeclared: IsDeclared): readonly changes.Change[] {
+  const isInBucket = ({ path }: { readonly path: string }): boolean => path.startsWith(`/${bucket}/`);
+  const grants = new Map([...all.policies.keys()].map((name) => [name, grantNamed(all, name)]));
+  const steps: changes.Change[] = [];
+  const detached = new Set<string>();
+  for (const kind of ["users", "groups"] as const)
+    for (const { name, policies } of all[kind].values()) {
+      const held = policies.flatMap((policy) => grants.get(policy) ?? []);
+      const ended = policies.filter((policy) => {
+        const grant = grants.get(policy);
+        return grant && isInBucket(grant) && !isDeclared(kind, name, grant.level, grantsAsStated(held, grant.level));
+      });
+      if (ended.length > 0) steps.push(changes.detachPolicies(kind === "users" ? { user: name } : { group: name }, ended));
+      for (const policy of ended) detached.add(policy);
+    }
+  for (const { accessKey, policy = "" } of all.serviceAccounts.values()) {
+    const ended = grantsIn(policy).filter(isInBucket);
+    if (ended.length === 0 || isDeclared("service-accounts", accessKey, "policy", JSON.parse(policy))) continue;
+    const rest = ended.reduce((text, { path }) => withGrant(text, path, undefined), policy);
+    steps.push(changes.updateServiceAccount(accessKey, { policy: rest || NO_ACCESS }));
+  }
+  return [...steps, ...[...detached].map(removeIfUnused)];
+}
