@@ -79,7 +79,7 @@ export async function assemble(assembly: Assembly): Promise<Client> {
     const superNodes = new SuperNodes(holder, servers, runtime, assembly.absentMs ?? retryTimeoutMs);
     const chunkCache = assembly.chunkCache && new CallerCache(assembly.chunkCache, holder, spokenFor);
     const shared = { holder, counter, runtime, limits, traceparent, cacheGroup: assembly.cacheGroup };
-    return { ...shared, peers, router, stores, badCopies, chunkCache, superNodes, close };
+    return { ...shared, peers, router, stores, badCopies, chunkCache, superNodes, servers, close };
   };
   const own = portsOver(assembly, servers);
   const others = new Set<ClientPorts>();

@@ -16,6 +16,7 @@ import { type Pair, pairs } from "../../host/sync/compare.ts";
 import { isDirectory } from "../../host/sync/existence.ts";
 import type { OnFailure, TreeSide } from "../../host/sync/side.ts";
 import { checkMoment } from "../flags/at-flag.ts";
+import { widerAccessFlag } from "../flags/wider-access-flag.ts";
 import { followLinks } from "../locations/links.ts";
 import { warnOfLocalPath, warnOfNewFolder } from "../locations/local-lookalike.ts";
 import type { Moment } from "../locations/moment.ts";
@@ -57,6 +58,7 @@ export abstract class TwoPathsCommand extends WriteCommand {
   });
   // There is no -n, because users of Unix cp and mv would expect it to mean --no-clobber.
   readonly dryRun = Option.Boolean("--dry-run", false, { description: "only print what would be done" });
+  readonly acceptsWiderAccess = widerAccessFlag();
   readonly from = Option.Rest({ name: "A", required: 1 });
   readonly to = Option.String({ name: "B" });
 
@@ -199,6 +201,10 @@ export abstract class TwoPathsCommand extends WriteCommand {
       throw new QdfsError("BAD_USAGE", `${from} cannot go into itself (${to})`, { from, to });
     const source = new ClusterSide(client, from, { moment: this.moment });
     await claimTree(job, source, to);
+    if (!this.acceptsWiderAccess) {
+      const { checkBucketCopy } = await import("../locations/bucket-copy.ts");
+      await checkBucketCopy({ client, directory: from }, { client, directory: to });
+    }
     await this.checkTree(client, output, from, to);
     const report = new BatchReport(output);
     const by = author();
@@ -213,7 +219,8 @@ export abstract class TwoPathsCommand extends WriteCommand {
     const found = named(pairs(source.items(failed), target, failed), target);
     // The command for resuming needs -T. Otherwise the rest of A would go into a directory inside the new B.
     const cluster = this.cluster === undefined ? [] : ["-c", this.cluster];
-    const flags = this.moment ? [...cluster, "--at", `${isoTime(this.moment.atMs)}`] : cluster;
+    const at = this.moment ? ["--at", `${isoTime(this.moment.atMs)}`] : [];
+    const flags = [...cluster, ...at, ...(this.acceptsWiderAccess ? ["--accept-wider-access"] : [])];
     if (!this.dryRun)
       adviseIfInterrupted(`\`${shellCommand`qdfs ${this.path} -rT ${flags} ${typedName(from)} ${typedName(to)}`}\` finishes it`);
     const carryStep = async (step: Step): Promise<void> => {

@@ -7,6 +7,7 @@ import { formatCount, formatSize } from "../../core/base/units.ts";
 import { asQdfsError } from "../../core/bucket-settings/bucket-error.ts";
 import { Buckets } from "../../frontends/buckets/buckets.ts";
 import { fetchLeftOut } from "../../frontends/s3/import/left-out.ts";
+import { refusePublicTarget } from "../../frontends/s3/import/public-target.ts";
 import { author } from "../../host/local/author.ts";
 import { BatchReport } from "../output/batch-report.ts";
 import type { Output } from "../output/output.ts";
@@ -15,7 +16,12 @@ import { adviseIfInterrupted } from "../process/signals.ts";
 import type { OpenedSource } from "./import-bucket.ts";
 
 /** @throws QdfsError BAD_USAGE; NOT_FOUND: there is no record; the worst failure */
-export async function importLeftOut(client: Client, output: Output, source: OpenedSource, dryRun: boolean): Promise<Exit> {
+export async function importLeftOut(
+  client: Client,
+  output: Output,
+  source: OpenedSource,
+  { dryRun, acceptsWiderAccess }: { readonly dryRun: boolean; readonly acceptsWiderAccess: boolean },
+): Promise<Exit> {
   if (source.prefix !== "")
     throw new QdfsError("BAD_USAGE", "--left-out takes the URL of MinIO or of a bucket, without a prefix");
   adviseIfInterrupted(RUN_AGAIN);
@@ -25,7 +31,9 @@ export async function importLeftOut(client: Client, output: Output, source: Open
   try {
     for (const bucket of await bucketsWithRecord(client, source))
       await report.guard(`/${bucket}`, async () => {
-        const counts = await fetchLeftOut({ ...parts, bucket, remote: source.open(bucket) }).catch(rethrow);
+        const copy = { ...parts, bucket, remote: source.open(bucket) };
+        if (!acceptsWiderAccess) await refusePublicTarget({ ...copy, prefix: "", directory: `/${bucket}` }, `/${bucket}/`);
+        const counts = await fetchLeftOut(copy).catch(rethrow);
         for (const name of ["copied", "copiedBytes", "skipped"] as const) total[name] += counts[name];
       });
   } finally {

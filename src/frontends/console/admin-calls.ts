@@ -60,7 +60,13 @@ export const ADMIN_CALLS: readonly (readonly [name: string, call: Call])[] = [
   ["GET bucket", bucketCall("ListBucket", oneBucket)],
   ["POST create-bucket", bucketCall("CreateBucket", createBucket)],
   ["POST change-bucket", perKeyCall((request) => changeBucket(request, bucket(request.query)))],
-  ["POST remove-bucket", bucketCall("DeleteBucket", removeBucket)],
+  [
+    "POST remove-bucket",
+    auditingCall(
+      (request) => request.permit(onBucket("DeleteBucket", bucket(request.query))),
+      (own, permitted) => removeBucket(permitted, bucket(permitted.query), own),
+    ),
+  ],
   ["GET bucket-keep", operatorCall((request) => keptPast(request, bucket(request.query)))],
   ["POST bucket-keep", operatorCall((request) => keepPast(request, bucket(request.query)))],
   ["GET lifecycle", bucketCall("GetLifecycleConfiguration", settings.lifecycleRules)],

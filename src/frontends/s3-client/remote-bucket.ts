@@ -38,6 +38,7 @@ export const SETTING_ROOTS: Readonly<Record<SettingName, readonly string[]>> = {
   "object-lock": ["ObjectLockConfiguration"],
   lifecycle: ["LifecycleConfiguration", "BucketLifecycleConfiguration"],
   tagging: ["Tagging"],
+  publicAccessBlock: ["PublicAccessBlockConfiguration"],
 };
 const LOCK_ACTIONS = { retention: "s3:GetObjectRetention", "legal-hold": "s3:GetObjectLegalHold" };
 /** MinIO's older releases report the quota as `quota`, and newer ones as `size`. */

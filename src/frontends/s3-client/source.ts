@@ -26,7 +26,7 @@ export interface OpenedObject {
   readonly resumeKey?: string | undefined;
 }
 
-export type SettingName = "versioning" | "object-lock" | "lifecycle" | "tagging";
+export type SettingName = "versioning" | "object-lock" | "lifecycle" | "tagging" | "publicAccessBlock";
 
 export interface SourceBucket {
   /** Names the bucket, without any secret. */

@@ -174,24 +174,28 @@ test("the warning names the buckets without a trash, hides a token, and its undo
   const { warning } = JSON.parse(stderr.split("\n")[0] ?? "");
   expect(warning).toMatchObject({ withoutTrash: ["cache"], message: expect.stringContaining("no trash: cache") });
   expect(stderr).not.toContain(token);
-  await cluster.run(warning.undo.replace("TOKEN", token).split(" ").slice(1), ELSEWHERE);
+  writeFileSync(join(local.path, "token"), token, { mode: 0o600 });
+  await cluster.run(warning.undo.replace("TOKEN_FILE", join(local.path, "token")).split(" ").slice(1), ELSEWHERE);
   // A bucket without a trash is purged in the background, so its file may still have come back.
   await ifFound(client.remove("/cache/lost"));
   expect(await files()).toEqual(before);
   await buckets.remove("cache", "");
 });
 
-test.each([[[]], [["--grpc"]]])("rm -r %j leaves a bucket listed with its settings, until bucket rm deletes it", async (flags) => {
-  const lifecycle = [{ id: "old", prefix: "", tags: {}, expireAfterMs: 86_400_000 }];
-  await buckets.create("share", "", false, { publicRead: true, lifecycle });
-  for (const path of ["/share/a", "/plain/a"]) await client.put(path, Buffer.from("x"));
-  const { stderr } = await cluster.ok(["rm", "-r", ...flags, "home:/share", "home:/plain"]);
-  expect(await listed()).not.toContain("plain");
-  expect(await buckets.list()).toContainEqual(expect.objectContaining({ name: "share", publicRead: true, lifecycle }));
-  expect((await client.names("/share/")).entries.map(({ name }) => name)).toEqual(["/share/"]);
-  await follow(stderr, "bucket rm");
-  expect([await buckets.readSettings("share"), (await listed()).includes("share")]).toEqual([undefined, false]);
-});
+test.each([[[]], [["--grpc"]]])(
+  "rm -r %j leaves a bucket listed with its settings, until bucket rm deletes it",
+  async (flags) => {
+    const lifecycle = [{ id: "old", prefix: "", tags: {}, expireAfterMs: 86_400_000 }];
+    await buckets.create("share", "", false, { publicRead: true, lifecycle });
+    for (const path of ["/share/a", "/plain/a"]) await client.put(path, Buffer.from("x"));
+    const { stderr } = await cluster.ok(["rm", "-r", ...flags, "home:/share", "home:/plain"]);
+    expect(await listed()).not.toContain("plain");
+    expect(await buckets.list()).toContainEqual(expect.objectContaining({ name: "share", publicRead: true, lifecycle }));
+    expect((await client.names("/share/")).entries.map(({ name }) => name)).toEqual(["/share/"]);
+    await follow(stderr, "bucket rm");
+    expect([await buckets.readSettings("share"), (await listed()).includes("share")]).toEqual([undefined, false]);
+  },
+);
 
 test("settings without a directory are listed in order, and a bucket that is created again does not inherit their access", async () => {
   for (const name of ["lost", "zz-lost"]) {

@@ -1,8 +1,9 @@
 /** The deletion of a bucket ends the access that the web console has given to it, whoever deletes it. */
-import { S3Keys } from "../../../src/frontends/iam/keys/s3-keys.ts";
+
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { newToken } from "../../../src/cli/locations/new-token.ts";
 import { grantsIn } from "../../../src/frontends/iam/grants/statements.ts";
+import { S3Keys } from "../../../src/frontends/iam/keys/s3-keys.ts";
 import { UserAdministration } from "../../../src/frontends/iam/users/administration.ts";
 import { runCli } from "../../cli/run-cli.ts";
 import { allow, ROOT_KEY, SharedConsole, userWith, type Visitor } from "./shared-console.ts";
@@ -73,7 +74,12 @@ test("S3 lists a bucket whose settings have no directory, but only to keys that 
   await served.buckets.create("lost", "");
   await served.s3.client.remove("/lost/");
   expect((await served.s3.send("GET", "/")).text).toContain("<Name>lost<");
-  const limited = await new S3Keys(served.s3.client, served.runtime).create({ name: "limited", role: "reader", prefixes: ["/other"], untilMs: 0 });
+  const limited = await new S3Keys(served.s3.client, served.runtime).create({
+    name: "limited",
+    role: "reader",
+    prefixes: ["/other"],
+    untilMs: 0,
+  });
   const text = await (await served.s3.as(limited).send("GET", "/")).text();
   expect([text.includes("<Name>other<"), text.includes("lost")]).toEqual([true, false]);
 });

@@ -14,6 +14,7 @@ import { LackingProperties } from "../../../host/sync/properties.ts";
 import type { TreeItem, TreeSide } from "../../../host/sync/side.ts";
 import { WriteCommand } from "../../base/write-command.ts";
 import { compatibilityFlag } from "../../flags/options.ts";
+import { widerAccessFlag } from "../../flags/wider-access-flag.ts";
 import { type Location, NAMED, parseLocation } from "../../locations/clusters.ts";
 import type { Deletion } from "../../locations/deletion-warnings.ts";
 import { noteStayingBucket } from "../../locations/staying-bucket.ts";
@@ -77,6 +78,7 @@ export class SyncCommand extends WriteCommand {
   readonly dryRun = Option.Boolean("-n,--dry-run", false, { description: "only print what would be done" });
   readonly exclude = Option.Array("--exclude", [], { description: "PATTERN exclude matching files; may be repeated" });
   readonly include = Option.Array("--include", [], { description: "PATTERN include matching files; may be repeated" });
+  readonly acceptsWiderAccess = widerAccessFlag();
   readonly habitual = compatibilityFlag("-a,-r,-P,--archive,--recursive,--progress");
   readonly source = Option.String({ name: "SOURCE" });
   readonly target = Option.String({ name: "TARGET" });
@@ -95,6 +97,11 @@ export class SyncCommand extends WriteCommand {
       const from = sideOf(client, this.source, source, { ignored, refusesFile: true });
       if (source !== undefined && target !== undefined && client.map.clusterId === other.map.clusterId)
         refuseOverlap(parseDirectoryPath(source.path), parseDirectoryPath(target.path), this.deletes, ignored);
+      if (source !== undefined && target !== undefined && !this.acceptsWiderAccess) {
+        const { checkBucketCopy } = await import("../../locations/bucket-copy.ts");
+        const directory = parseDirectoryPath(source.path);
+        await checkBucketCopy({ client, directory }, { client: other, directory: parseDirectoryPath(target.path) });
+      }
       const deletion = { cluster: target?.cluster ?? this.cluster, supernode: this.supernode, dryRun: this.dryRun };
       const to = sideOf(other, this.target, target, {
         ignored,

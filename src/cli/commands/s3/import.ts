@@ -8,6 +8,7 @@ import { administratorOf } from "../../administration/administrator.ts";
 import { WriteCommand } from "../../base/write-command.ts";
 import { compatOption } from "../../flags/compat-flag.ts";
 import { nothingToPrepare, prepareOption, prepareRateOf, prepareRateOption } from "../../flags/prepare-flags.ts";
+import { widerAccessFlag } from "../../flags/wider-access-flag.ts";
 import type { Output } from "../../output/output.ts";
 
 export class ImportCommand extends WriteCommand {
@@ -36,6 +37,8 @@ export class ImportCommand extends WriteCommand {
       * policy: the bucket's policy, which may make the bucket public.
       * quota: MinIO's quota.
       * tags: the tags of the bucket.
+
+      A TARGET that anybody can read is refused, unless the policy of the source makes the objects public, too.
 
       Only new and changed objects are copied. To resume an interrupted import, run the same command again. To migrate with
       little downtime, run it while the old service is still in use, and once more after the last change there. Do not run it
@@ -85,6 +88,7 @@ export class ImportCommand extends WriteCommand {
   readonly leftOut = Option.Boolean("--left-out", false, {
     description: "fetch only the objects that --leave-out has left in MinIO, unless they were written or deleted since",
   });
+  readonly acceptsWiderAccess = widerAccessFlag();
   readonly compat = compatOption();
   readonly prepare = prepareOption();
   readonly prepareRate = prepareRateOption();
@@ -129,7 +133,14 @@ export class ImportCommand extends WriteCommand {
     const keep = parsePreserve(this.preserve);
     const source = await openSource(this.url, { endpointUrl: this.endpointUrl, profile: this.profile }, output);
     const directory = parseDirectoryPath(this.rest[0] ?? `/${source.bucket}`);
-    const options = { ...source, directory, deletes: this.deletes, dryRun: this.dryRun, keep };
+    const options = {
+      ...source,
+      directory,
+      deletes: this.deletes,
+      dryRun: this.dryRun,
+      acceptsWiderAccess: this.acceptsWiderAccess,
+      keep,
+    };
     return await this.withClient(async (client) => {
       if (!keep.policy || this.dryRun) return await importBucket(client, output, options);
       const { withPolicyAuthor } = await import("../../../host/provisioning/policy-author.ts");
@@ -149,7 +160,7 @@ export class ImportCommand extends WriteCommand {
     const { openSource } = await import("../../transfers/import-bucket.ts");
     const { importLeftOut } = await import("../../transfers/import-left-out.ts");
     const source = await openSource(this.url, { endpointUrl, profile }, output, true);
-    return await this.withClient((client) => importLeftOut(client, output, source, this.dryRun));
+    return await this.withClient((client) => importLeftOut(client, output, source, this));
   }
 
   private async fromDirectory(output: Output, bytesPerSec: number | undefined): Promise<Exit> {
@@ -161,7 +172,13 @@ export class ImportCommand extends WriteCommand {
     );
     const rootUser = this.rootUser ?? (process.env.MINIO_ROOT_USER || undefined);
     const drives = findDrives([this.url, ...rest]);
-    const options = { drives, leavesOut: this.leaveOut, rootUser, hasRandomEtags: !this.compat };
+    const options = {
+      drives,
+      leavesOut: this.leaveOut,
+      acceptsWiderAccess: this.acceptsWiderAccess,
+      rootUser,
+      hasRandomEtags: !this.compat,
+    };
     if (this.dryRun) return await previewDirectory(output, options, this.verifies);
     if (this.prepare)
       return await this.withClient((client) => prepareDirectory(client.savingSpace(), output, options, bytesPerSec));

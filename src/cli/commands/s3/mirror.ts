@@ -14,6 +14,7 @@ import { KEEP_DEFAULT_MS } from "../../../frontends/s3/mirror/keep.ts";
 import { author } from "../../../host/local/author.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { typedDuration } from "../../flags/typed-values.ts";
+import { widerAccessFlag } from "../../flags/wider-access-flag.ts";
 import type { Output } from "../../output/output.ts";
 import type { CommandGroup } from "../../parsing/verb.ts";
 import { stopSignal } from "../../process/signals.ts";
@@ -34,7 +35,8 @@ class MirrorRunCommand extends ClientCommand {
       A qdfs source reports its changes, which arrive within seconds. Any other source is listed at the interval of --every.
       All tags, locks and metadata are compared once a day.
 
-      The copy is private, and refuses writes. The mirror destroys no version: deleted objects get a delete marker
+      A new copy is private, and refuses writes. A public BUCKET is refused unless the source is public, too.
+      The mirror destroys no version: deleted objects get a delete marker
       or go to the trash, and locks are never weakened. It stops with exit code 4 if the source looks emptied, rolled back or
       replaced. Other failures are retried, and \`qdfs mirror status\` shows them. If several processes run the same mirror, one
       works, and another takes over when it dies.
@@ -62,6 +64,7 @@ class MirrorRunCommand extends ClientCommand {
   readonly accept = Option.Boolean("--accept", false, {
     description: "follow the source as it is now, even if it has lost objects, or has another address or identity",
   });
+  readonly acceptsWiderAccess = widerAccessFlag();
   readonly endpointUrl = Option.String("--endpoint-url", { description: "URL endpoint of the service that hosts s3://BUCKET" });
   readonly profile = profileOption();
   readonly url = Option.String({ name: "URL" });
@@ -72,7 +75,11 @@ class MirrorRunCommand extends ClientCommand {
       import("../../serve/mirror-source.ts"),
       import("../../../frontends/s3/mirror/run.ts"),
     ]);
-    const options = { ...parseFollowFlags(this.every, this.maxDelete, this.keep), accepts: this.accept };
+    const options = {
+      ...parseFollowFlags(this.every, this.maxDelete, this.keep),
+      accepts: this.accept,
+      acceptsWiderAccess: this.acceptsWiderAccess,
+    };
     const runtime = await quietRuntime();
     const service = await openService(this.url, this, runtime, output);
     if (service.bucket === undefined && this.bucket !== undefined)

@@ -85,8 +85,11 @@ export async function changeBucket(request: UncheckedRequest, name: string): Pro
   return {};
 }
 
-/** As in S3, deleting a bucket that has a policy requires the right to remove that policy. */
-export async function removeBucket(request: ConsoleRequest, name: string): Promise<object> {
+/**
+ * As in S3, deleting a bucket that has a policy requires the right to remove that policy. `own` is the console's own access, which
+ * only ends the grants of the bucket.
+ */
+export async function removeBucket(request: ConsoleRequest, name: string, own: ConsoleRequest): Promise<object> {
   const authorizer = request.rights.authorizerFor(onBucket("DeleteBucket", name));
   const policy = authorizer && (await request.policies.of(name));
   if (authorizer && policy) {
@@ -94,7 +97,7 @@ export async function removeBucket(request: ConsoleRequest, name: string): Promi
     requireMayRemove(authorizer.context, policy);
   }
   await removeLoneMarkers(request, name);
-  const endGrants = endGrantsWith(request.client, request.runtime, name, request.by);
+  const endGrants = endGrantsWith(own.client, request.runtime, name, request.by);
   await request.buckets.remove(name, request.by, endGrants).catch(async (error: unknown) => {
     const isNotEmpty = error instanceof BucketError && error.code === "BucketNotEmpty";
     throw isNotEmpty && (await keepsOnlyMoved(request, name).catch(ignoreFailure))

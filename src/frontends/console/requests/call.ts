@@ -161,7 +161,7 @@ export function s3Call(needs: (query: URLSearchParams) => Needs, handler: Handle
   return new Call(async (request) => await handler(await request.permit(...needs(request.query))));
 }
 
-/** A call that examines the access of others for whatever passes `check`. Its handler may name them only to managers. */
+/** A call that examines or ends the access of others to whatever passes `check`. Its handler may name them only to managers. */
 export function auditingCall<Checked>(
   check: (request: UncheckedRequest) => Promise<Checked>,
   handler: (request: ConsoleRequest, checked: Checked) => Promise<object>,

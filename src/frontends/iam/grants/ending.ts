@@ -5,7 +5,6 @@
 import type { Client } from "../../../client/client.ts";
 import { codeOf } from "../../../core/base/errors.ts";
 import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
-import { USERS_ACCOUNT } from "../../../core/cluster/accounts.ts";
 import type { EndGrants } from "../../buckets/buckets.ts";
 import { claimOf, provisionRegister, standingOf } from "../../buckets/provision-record.ts";
 import { readSnapshot } from "../users/account.ts";
@@ -42,7 +41,7 @@ export function endGrantsWith(client: Client, runtime: UsersRuntime, bucket: str
 
 async function usersIfAllowed(client: Client, runtime: UsersRuntime): Promise<Users | undefined> {
   // The attempt of such a token would appear as a refusal in the audit log.
-  if (client.grant?.role === "writer" && client.grant.name !== USERS_ACCOUNT) return undefined;
+  if (client.grant?.role === "writer") return undefined;
   try {
     return (await readSnapshot(client, runtime)).users;
   } catch (error) {

@@ -34,6 +34,8 @@ export interface ImportOptions extends Source, Scope {
   readonly deletes: boolean;
   readonly dryRun: boolean;
   readonly keep?: Keep;
+  /** Fill a target that is more public than the source. */
+  readonly acceptsWiderAccess?: boolean | undefined;
   /** The S3 key that stores the policy. `keep.policy` needs it. */
   readonly policyAuthor?: PolicyAuthor;
   /** The number of objects that are copied at a time. */
@@ -50,7 +52,7 @@ export interface ImportContext {
   readonly by: string;
   /** Called with each setting that cannot be copied. By default, a policy counts as a failure, and the others are notices. */
   readonly onSkipped?: (setting: ImportedSetting, why: string) => void;
-  /** Called with each warning about the bucket's policy or ACLs. By default, they are notices. */
+  /** Called with each warning about the bucket's policy. By default, they are notices. */
   readonly onWarning?: (warning: string) => void;
   /** Called when all versions of an object are stored, or were there already. */
   readonly onCopied?: (pair: Pair) => void;

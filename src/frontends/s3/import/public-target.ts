@@ -1,14 +1,50 @@
-/** Says that an import is about to fill a bucket that can be read without a key. */
+/** Keeps an import or a mirror from publishing objects that are private at the source. */
 
-import { shellCommand } from "../../../core/base/shell.ts";
-import type { BucketSettings } from "../../../core/bucket-settings/settings.ts";
-import { optionsOf } from "../../buckets/bucket-options.ts";
+import type { Client } from "../../../client/client.ts";
+import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
+import type { Runtime } from "../../../core/ports.ts";
+import { parsePolicy, type Statement } from "../../iam/policy/parse.ts";
+import { type Exposure, exposureOf, refuseWiderCopy, storedExposure } from "../../iam/reach/wider-copy.ts";
+import { refusalIn } from "../../s3-client/connection.ts";
+import type { SourceBucket } from "../../s3-client/source.ts";
+import { keyOf, type Scope } from "./pairing.ts";
 
-/** Undefined if the bucket is private or missing. */
-export function describePublicTarget(bucket: string, settings: BucketSettings | undefined): string | undefined {
-  const access = settings === undefined ? "none" : optionsOf(settings).public;
-  if (access === "none") return undefined;
-  const what = access === "read" ? "is public, so anybody can" : "has public access, so anybody may be able to";
-  const close = shellCommand`qdfs bucket set ${bucket} --public none`;
-  return `the bucket ${bucket} ${what} read the imported objects, even if they are private at the source. To make it private, run: ${close}`;
+export interface PlannedCopy extends Scope {
+  readonly client: Client;
+  readonly runtime: Pick<Runtime, "clock" | "timers" | "random">;
+  readonly remote: SourceBucket;
+  /** The name of the source's bucket. */
+  readonly bucket: string;
+}
+
+/** Checks the objects whose paths here begin with `beginning`. @throws QdfsError NOT_ALLOWED */
+export async function refusePublicTarget(copy: PlannedCopy, beginning: string): Promise<void> {
+  const { client, runtime, remote, bucket } = copy;
+  const prefix = keyOf(copy, beginning);
+  await refuseWiderCopy(await storedExposure(client, runtime, beginning), async () => {
+    const block = await unlessRefused(remote.setting("publicAccessBlock"));
+    const isBlocked = block?.textOf("RestrictPublicBuckets")?.toLowerCase() === "true";
+    return exposureByPolicy(bucket, prefix, isBlocked ? undefined : await unlessRefused(remote.policy()));
+  });
+}
+
+/** A policy that qdfs cannot read shows nothing to be public. */
+export function exposureByPolicy(bucket: string, prefix: string, policy: string | undefined): Exposure {
+  let statements: readonly Statement[] = [];
+  try {
+    if (policy !== undefined) statements = parsePolicy(policy, bucket).statements;
+  } catch (error) {
+    if (!(error instanceof BucketError)) throw error;
+  }
+  return exposureOf(bucket, prefix, {}, statements);
+}
+
+/** Undefined if the service lacks the setting, or the key may not read it. */
+async function unlessRefused<Value>(setting: Promise<Value>): Promise<Value | undefined> {
+  try {
+    return await setting;
+  } catch (error) {
+    if (![400, 403, 405, 501].includes(refusalIn(error).status ?? 0)) throw error;
+    return undefined;
+  }
 }

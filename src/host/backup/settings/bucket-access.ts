@@ -1,10 +1,12 @@
 /** Compares who could reach saved objects with who could reach them in the bucket into which they are restored. Pure. */
+
 import { isDeepStrictEqual } from "node:util";
 import { aclsInForce, type BucketSettings } from "../../../core/bucket-settings/settings.ts";
 import { LISTINGS, OBJECT_READS } from "../../../frontends/iam/policy/actions.ts";
 import { allowsAnonymous, isPublic } from "../../../frontends/iam/policy/decide.ts";
 import { parsePolicy, type Statement } from "../../../frontends/iam/policy/parse.ts";
 import { fixedBeginning, matchesAllBelow, mayMatchBelow } from "../../../frontends/iam/policy/pattern.ts";
+import { type Exposure, exposureOf, openedByCopy } from "../../../frontends/iam/reach/wider-copy.ts";
 import { bucketIn, type Placement, placed } from "./placement.ts";
 import { type SavedBucket, settingsOf } from "./saved-settings.ts";
 
@@ -72,14 +74,13 @@ export function weakerProtection(saved: SavedBucket, destination: SavedBucket, p
   const newAllows = statementsOf(destination, "Allow").filter(
     (one) => mayConcern(one, destination.name, placement.to) && !includes(allows, one.source),
   );
+  const opened = openedByCopy(exposureAt(saved, placement.from), exposureAt(destination, placement.to));
   const denies = statementsOf(destination, "Deny");
   // The public ACL of an object names the grants under which it was set, and has no effect under others.
   const honorsSavedAcls = (settings: BucketSettings) =>
     aclsInForce(settings)?.byObjects && settings.publicGrants?.id === before.publicGrants?.id;
   return [
-    gains((one) => one.publicRead && !one.publicAccessBlock?.restrictPublicBuckets) &&
-      "lets anybody read objects that were private",
-    gains((one) => aclsInForce(one)?.isListed) && "lets anybody list objects that were private",
+    ...opened.map((ability) => `lets anybody ${ability} objects that were private`),
     gains(honorsSavedAcls) && "honors public ACLs that were ignored",
     newAllows.length > 0 && "has an Allow statement that the saved policy lacks",
     requiredDenies(saved, placement).some((one) => !includes(denies, one)) && "lacks a Deny statement of the saved policy",
@@ -87,6 +88,12 @@ export function weakerProtection(saved: SavedBucket, destination: SavedBucket, p
       after.objectLock === undefined &&
       "has no object lock, so the objects would lose their locks",
   ].filter((text) => text !== false);
+}
+
+/** `folder` is the root, or a folder of the bucket. */
+function exposureAt(bucket: SavedBucket, folder: string): Exposure {
+  const policy = [...statementsOf(bucket, "Allow"), ...statementsOf(bucket, "Deny")];
+  return exposureOf(bucket.name, folder.slice(bucket.name.length + 2), settingsOf(bucket), policy);
 }
 
 function includes(statements: readonly Statement[], wanted: Source | undefined): boolean {
