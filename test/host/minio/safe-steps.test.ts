@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { builtBinary } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { until } from "../../support/patience.ts";
 import { launch } from "../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { statusOf } from "./requests.ts";
@@ -37,7 +38,7 @@ function anonymousReads({ endpoint }, ...paths: string[]): Promise<number[]> {
   return Promise.all(paths.map((path) => statusOf({ endpoint }, "GET", path)));
 }
 
-slow("an import closes the buckets that only MINIO_DEFAULT_BUCKETS has opened, and warns about other public ones", async () => {
+slow("an import closes the buckets that only MINIO_DEFAULT_BUCKETS has opened, and refuses other public ones", async () => {
   const volume = volumeWith({ stale: undefined, part: "open/*", whole: "*", flag: undefined, chosen: undefined });
   const MINIO_DEFAULT_BUCKETS = ["stale", "part", "whole", "flag", "chosen"].map((name) => `${name}:download`).join();
   const directory = newDir();
@@ -46,15 +47,20 @@ slow("an import closes the buckets that only MINIO_DEFAULT_BUCKETS has opened, a
   {
     await using server = await start();
     await ask(server, "bucket", "set", "chosen", "--public", "read");
+    for (const name of ["chosen", "flag"]) {
+      expect(await ask(server, "import", volume)).toEqual({ exit: 4, text: expect.stringContaining(`into the bucket ${name}`) });
+      await ask(server, "bucket", "set", name, "--public", "none");
+    }
     const { exit, text } = await ask(server, "import", volume);
     expect(exit, text).toBe(0);
     expect(text.match(/(?<=has made the bucket )\w+/g)).toEqual(["part", "stale"]);
-    expect(text.match(/\w+(?= is public, so anybody)/g)).toEqual(["chosen", "flag"]);
+    for (const name of ["chosen", "flag"]) await ask(server, "bucket", "set", name, "--public", "read");
+    await until(async () => (await anonymousReads(server, "flag/secret"))[0] === 200, "the gateway knows the setting");
     expect(await anonymousReads(server, ...paths)).toEqual([403, 403, 200, 200, 200, 200]);
 
     const into = (target: string) => ask(server, "import", "--dry-run", `${server.endpoint}/stale`, target);
-    expect((await into("/flag/more")).text).toContain("the bucket flag is public");
-    expect((await into("/private")).text).not.toContain("is public");
+    expect((await into("/flag/more")).text).toContain("into the bucket flag");
+    expect((await into("/private")).text).not.toContain("into the bucket");
   }
   await using restarted = await start();
   await restarted.ready;

@@ -106,6 +106,7 @@ test("cp, mv and sync check whole buckets, but no folder", async () => {
 
 test("a mirror does not begin in a public bucket unless that is accepted", async () => {
   const site = await openSite({ hasFeed: true });
+  site.source.policy = async () => undefined;
   await site.until(site.buckets.create(BUCKET, "", false, PUBLIC));
   const parts = {
     client: site.client,
