@@ -43,7 +43,7 @@ export class CompactCommand extends QdfsCommand {
     const paths = await dataNodesIn(resolve(this.directory));
     await requireStopped(paths);
     for (const path of paths) {
-      const dataDir = openDataDir(path, "datanode", realRuntime("warn").random, await keyFilesFor(path, this));
+      const dataDir = openDataDir(path, "datanode", realRuntime("warn").random, await keyFilesFor(path, this), { dryRun });
       try {
         const file = dataDir.file("node.db");
         const sizes = SqliteNodeStore.rewrite(file, dataDir.key, dryRun);
