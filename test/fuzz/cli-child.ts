@@ -21,7 +21,7 @@ const OUTSIDE = [
 const STARTERS: Readonly<Record<string, string>> = {
   "host/supervisor/up-cluster.ts": "UpCluster",
   "host/supervisor/machines/machine.ts": "Machine",
-  "cli/machines/machine-front.ts": "MachineFront",
+  "cli/serve/front.ts": "Front",
   "verify/chaos/processes/chaos-run.ts": "ChaosRun",
 };
 const SOURCES = resolve(import.meta.dir, "../../src");

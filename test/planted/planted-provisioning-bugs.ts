@@ -73,7 +73,7 @@ export const PROVISIONING_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/frontends/iam/gains/compare.ts", "test/host/provisioning/plan.test.ts", [
     ["a provisioning file silently prolongs a key", "now.untilMs > old.untilMs", "false", "prolongs a key"],
   ]),
-  ...disabledGuards("src/host/provisioning/generated-key.ts", "test/host/provisioning/starts.test.ts", [
-    ["a start generates the revoked root key again", 'isFirstStart ? ""', 'true ? ""', "a revoked root key"],
+  ...disabledGuards("src/host/provisioning/server-start.ts", "test/host/provisioning/starts.test.ts", [
+    ["a start without the variables forgets the last root key", "given ?? storedKey ??", "given ??", "a revoked root key"],
   ]),
 ];

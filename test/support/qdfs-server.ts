@@ -1,10 +1,17 @@
 /** Runs `qdfs server` on one directory, as a real process that is configured as MinIO would be. */
 import { readFileSync } from "node:fs";
+import { readOwnToken } from "../../src/host/supervisor/own-token.ts";
+import { clusterRootOf } from "../../src/host/supervisor/up-directory.ts";
 import { freePort } from "../../src/tools/free-port.ts";
 import { builtBinary, isRunning, until } from "./harness.ts";
 import { spawnServer } from "./spawn-server.ts";
 
 export const ROOT_KEY = { accessKey: "reference", secretKey: "reference-secret" };
+
+/** What commands need to reach the store. A secure one prints no token, so this reads it as they do. */
+export async function addressIn(root: string, { supernode }: { supernode: string }): Promise<string> {
+  return (await readOwnToken(clusterRootOf(root)).catch(() => undefined)) ?? supernode;
+}
 
 /** Returns at once. `ready` rejects with the standard error if the process ends first. */
 export async function launch(root: string, flags: readonly string[] = [], binary = builtBinary(), variables = {}) {
@@ -19,11 +26,14 @@ export async function launch(root: string, flags: readonly string[] = [], binary
   const port = flags.includes("--port") ? [] : ["--port", "0"];
   const command = [binary, "server", root, "--address", address, ...port, "--gateways", "1", "--json", ...flags];
   const server = spawnServer<{ supernode: string; processes: { pid: number }[] }>(command, { env });
+  const ready = server.ready.then(async (line) => ({ ...line, supernode: await addressIn(root, line) }));
+  ready.catch(() => {}); // A test may expect the start to fail.
   const { pid } = server.child;
   return {
     endpoint: `http://${address}`,
     ...ROOT_KEY,
     ...server,
+    ready,
     pid,
     /** Kills the command together with its servers. It needs Linux. */
     kill: async () => {

@@ -1,4 +1,5 @@
 /** Asks the machines of `qdfs server` about their disks. This needs no SuperNode, which may be on the failed disk. */
+import { ownHosts } from "../../adapters/transport/own-hosts.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
 import { formatAddress, isLoopback, parseAddress } from "../../core/base/units.ts";
 import type { DiskProblem } from "../../core/cluster/health/disk-problem.ts";
@@ -23,7 +24,7 @@ export async function askForDiskProblems({
   // The map names the leader first, which may be a further SuperNode. Their ports are above the machine's --port.
   const port = Math.min(...supernodes.map((address) => parseAddress(address).port));
   if (port + MACHINE_PORT_OFFSET > 65_535) return undefined;
-  if (launch?.supervisedNodes && isLoopback(hostOf(superNode))) return [(await askForOnlyDisk(port)) ?? []].flat();
+  if (launch?.supervisedNodes && isOwnHost(hostOf(superNode))) return [(await askForOnlyDisk(port)) ?? []].flat();
   if (!accounts?.some(({ name }) => name.startsWith("machine-"))) return undefined;
   const record = await findMachineOf(port, new Set(supernodes.map(hostOf)).size === 1).catch(ignoreFailure);
   if (record?.clusterId !== clusterId) return undefined;
@@ -32,6 +33,10 @@ export async function askForDiskProblems({
   const hosts = new Set(nodes.map(lastAddressOf).flatMap((address) => (address === NO_ADDRESS ? [] : [hostOf(address)])));
   const answers = await Promise.all([...hosts].map((host) => askMachine(formatAddress(host, machinePort), record.machineKey)));
   return answers.flatMap((answer) => (typeof answer === "object" ? (answer.diskProblems ?? []) : []));
+}
+
+function isOwnHost(host: string): boolean {
+  return isLoopback(host) || ownHosts.all().includes(host);
 }
 
 /** After a recovery, a single machine may have only further SuperNodes. @throws QdfsError as findLocalMachine */

@@ -11,7 +11,7 @@ import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { codeOf, type ErrorCode, type Exit, isOperatingFailure, QdfsError, withDetails } from "../../core/base/errors.ts";
 import { shellQuote } from "../../core/base/shell.ts";
 import { oneLine } from "../../core/base/text.ts";
-import { parseAddresses, parseSeconds } from "../../core/base/units.ts";
+import { parseAddress, parseAddresses, parseSeconds } from "../../core/base/units.ts";
 import { RETRY_MAX_MS } from "../../core/limits.ts";
 import { processTimers } from "../../host/supervisor/time-limit.ts";
 import { supernodeOfVariable } from "../config/token-file.ts";
@@ -191,7 +191,8 @@ export abstract class ClientCommand extends QdfsCommand {
     try {
       const chosen = await findChosenAddress();
       this.#lacksAddress = chosen === undefined && !process.env.QDFS_SERVER_DIR;
-      this.#localServer = chosen ?? (await (await import("../../host/supervisor/local-machine.ts")).findLocalToken());
+      const { findLocalToken } = await import("../../host/supervisor/local-machine.ts");
+      this.#localServer = (await findLocalToken(parseAddress(chosen ?? DEFAULT_SUPERNODE).port)) ?? chosen;
       this.#localRefusal = undefined;
       return this.#localServer !== undefined;
     } catch (error) {

@@ -85,8 +85,7 @@ function describe({ address, directory }: LocalStore): string {
 }
 
 function howToReach(others: readonly LocalStore[]): string {
-  // A store with several disks is secure, but prints no token.
-  const secure = "with its token, or, if it has several disks, set QDFS_SERVER_DIR to one of them";
-  const ways = others.map((one) => `For ${describe(one)}, add --supernode ${one.needsToken ? secure : one.address}`);
+  const secure = "set QDFS_SERVER_DIR to its data directory, or QDFS_SUPERNODE to its token";
+  const ways = others.map((one) => `For ${describe(one)}, ${one.needsToken ? secure : `add --supernode ${one.address}`}`);
   return [`${others.length === 1 ? "Another store runs" : "Other stores run"} on this machine`, ...ways].join(". ");
 }

@@ -9,7 +9,7 @@ function hostCondition({ host }: ClusterDefaults): string {
 export const clusterOptions = {
   host: ({ host = "only this machine" }: ClusterDefaults) =>
     Option.String("--host", {
-      description: `HOST address on which S3 and the web console listen; 0.0.0.0: all (default: ${host})`,
+      description: `HOST address on which S3 and the web console listen, and with --secure also the servers; 0.0.0.0: all (default: ${host})`,
     }),
   s3Port: ({ s3Port = `--port + ${S3_PORT_OFFSET}` }: ClusterDefaults) =>
     Option.String("--s3-port", { description: `PORT port for S3 clients; 0: any free port (default: ${s3Port})` }),

@@ -7,7 +7,7 @@ import { formatLayout } from "../../core/views/layout.ts";
 import { layoutOf } from "../../core/views/layout-figures.ts";
 import { shouldOfferDirectShards } from "../../frontends/buckets/direct-shards-offer.ts";
 import { newestMap } from "../administration/newest-map.ts";
-import type { StartedCluster } from "../serve/startup-hooks.ts";
+import type { StartedCluster } from "../serve/started-cluster.ts";
 
 /** A DataNode reports its disk with its first heartbeat. */
 const REPORTS_MS = 5 * HEARTBEAT_MS;

@@ -96,6 +96,7 @@ export interface ClusterShape {
 export function clusterShapeOf(flags: SupervisorFlags, list: MachineList): ClusterShape {
   const refused = {
     "--temp": flags.temp,
+    "--advertise": flags.advertise !== undefined,
     "--nodes": flags.nodes !== undefined,
     "--no-restart-nodes": flags.restartNodes === false,
   };

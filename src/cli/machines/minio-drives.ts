@@ -25,7 +25,7 @@ import { WaitingLog } from "../../host/supervisor/waiting-log.ts";
 import type { Output } from "../output/output.ts";
 import { MinioTakeover, type TakeoverFlags } from "../serve/minio-takeover.ts";
 import { isTemporary } from "../serve/standby.ts";
-import type { StartedCluster } from "../serve/startup-hooks.ts";
+import type { StartedCluster } from "../serve/started-cluster.ts";
 import type { ClusterShape } from "./machine-flags.ts";
 
 const POLL_MS = 250;

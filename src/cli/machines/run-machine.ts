@@ -2,16 +2,15 @@
 
 import { resolve } from "node:path";
 import type { Client } from "../../client/client.ts";
-import { assert, Exit, QdfsError } from "../../core/base/errors.ts";
-import { shellCommand } from "../../core/base/shell.ts";
-import { formatAddress, formatMany, parseCount } from "../../core/base/units.ts";
+import { assert, type Exit, QdfsError } from "../../core/base/errors.ts";
+import { formatMany, parseCount } from "../../core/base/units.ts";
 import type { Code } from "../../core/cluster/capacity/storage.ts";
 import { SUPERNODES_MAX } from "../../core/cluster/map/supernodes.ts";
 import { PARITY_SHARDS_MAX } from "../../core/limits.ts";
 import type { SetStorageRequest } from "../../core/wire/generated/messages.ts";
 import type { VolumeFlags } from "../../host/minio/volume.ts";
-import { identifyMachine } from "../../host/provisioning/machine.ts";
 import { provisionStorage } from "../../host/provisioning/redundancy.ts";
+import { sourceOf } from "../../host/provisioning/server-start.ts";
 import { haveServedHttps } from "../../host/supervisor/https-note.ts";
 import { MACHINE_PORT_OFFSET } from "../../host/supervisor/machine-route.ts";
 import type { Directory } from "../../host/supervisor/machines/directories.ts";
@@ -19,9 +18,9 @@ import { DiskHelper } from "../../host/supervisor/machines/disk-helper.ts";
 import { Disks } from "../../host/supervisor/machines/disks.ts";
 import { awaitDisks } from "../../host/supervisor/machines/late-start.ts";
 import { Machine } from "../../host/supervisor/machines/machine.ts";
-import { parseToken } from "../../host/supervisor/machines/machine-accounts.ts";
 import {
   countDisks,
+  isLocalList,
   type ListedMachine,
   type MachineList,
   parseMachineList,
@@ -36,20 +35,21 @@ import { applyMemory, budgetBytesOf } from "../flags/memory-flag.ts";
 import { nothingToPrepare } from "../flags/prepare-flags.ts";
 import { retentionFlagsOfMove } from "../flags/retention-flags.ts";
 import type { Output } from "../output/output.ts";
-import { stopSignal } from "../process/signals.ts";
+import { carryOver } from "../serve/carry-over.ts";
+import { Front } from "../serve/front.ts";
 import { awaitHosts } from "../serve/late-boot.ts";
 import { type Encryption, encryptionOfDisks, type MinioKms, warnAboutEncryption } from "../serve/minio-encryption.ts";
 import type { MinioTakeover } from "../serve/minio-takeover.ts";
-import { accessOf, formatAccess } from "../serve/s3-access.ts";
-import { requireWritable, writeSecrets } from "../serve/secrets-file.ts";
+import { requireWritable } from "../serve/secrets-file.ts";
 import { HTTP_PORT_OFFSET } from "../serve/server-command.ts";
 import { serverRuntime } from "../serve/server-runtime.ts";
-import { localUrl, NOT_FOR_CHILDREN } from "../serve/service-command.ts";
+import { NOT_FOR_CHILDREN } from "../serve/service-command.ts";
+import { commandVariables, StartReport, type StoreSummary } from "../serve/start-report.ts";
+import { type Store, supervise } from "../serve/supervisor.ts";
 import type { ChildArguments, SupervisorFlags } from "../serve/supervisor-flags.ts";
 import { prepareBackup } from "../serve/up-backup.ts";
 import { type FrontFlags, frontOf } from "../serve/up-front.ts";
 import { prepareMirror } from "../serve/up-mirror.ts";
-import { carryOver } from "./carry-over.ts";
 import { type LayoutFacts, planLayout } from "./layout-plan.ts";
 import { describeLayout } from "./layout-report.ts";
 import {
@@ -60,7 +60,6 @@ import {
   secretFileNotices,
   secretReader,
 } from "./machine-flags.ts";
-import { MachineFront, type OpenFront } from "./machine-front.ts";
 import { openTakeover, planMove, removeMinioFiles } from "./minio-drives.ts";
 import { localizeSingleHost } from "./single-host.ts";
 import { refuseStrayWords } from "./stray-words.ts";
@@ -136,26 +135,19 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   const chosen = { host: undefined, data: undefined, port: undefined, restored: undefined, quorum: undefined, secure: undefined };
   const passedOn = { ...flags, ...encryption.flags, ...NOT_FOR_CHILDREN, ...chosen };
   const owner = { name: own.name, list, secret: secret() };
-  const s3 = { ...wanted.s3, spillDirectories: own.directories };
+  const s3 = { ...wanted.s3, spillDirectories: own.directories, isWholeCluster: isLocalList(list), machine: own.name };
   const mayChangeRootKey = (): Promise<boolean> => machine.mayChangeRootKey();
   const hasRun = async (): Promise<boolean> => (await disks.inspect()).some(({ record, fault }) => record || fault);
   await awaitHosts(output, [wanted.s3.host, wanted.page?.host], hasRun);
-  const hasStorageFlag = storage !== undefined;
-  const front = new MachineFront({
+  const front = new Front({
     wanted: { ...wanted, s3, gateways },
-    list,
-    own,
+    address: () => machine.address,
+    member: { name: own.name, isFirst: own === list[0], hasStorageFlag: storage !== undefined, mayChangeRootKey },
     runtime,
     output,
-    hasStorageFlag,
-    mayChangeRootKey,
+    onEndpoint: command.onEndpoint,
   });
-  const standBy = async (): Promise<void> => {
-    if (flags.prepare) return; // The port is still MinIO's.
-    await front.standBy();
-    command.onEndpoint(`${wanted.s3.tls ? "https" : "http"}://${formatAddress(wanted.s3.host ?? "", wanted.s3Port.number)}`);
-  };
-  await standBy();
+  if (!flags.prepare) await front.standBy(); // Otherwise the port is still MinIO's.
   const minioFlags = { ...flags, kmsKey: command.kms?.key };
   // The record of a move makes MinIO's drives usable. Disks that are mounted late may have such a record, too.
   const begun = await openTakeover(await disks.inspect(), list, minioFlags, output);
@@ -176,7 +168,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   const declareStorage = async (client: Client): Promise<void> => {
     if (plan.code !== undefined && machine.record?.isFounding) await applyPlannedCode(client, plan.code, output);
     if (storage === undefined) return;
-    const source = { ...identifyMachine(own.name, true), isFounder: machine.record?.isFounding === true };
+    const source = { ...sourceOf({ name: own.name, isFirst: true }), isFounder: machine.record?.isFounding === true };
     await provisionStorage({ client, runtime, source, log: output }, storage, () =>
       applyStorage(client, storage, source.isFounder, say),
     );
@@ -200,7 +192,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
       ...(move && retentionFlagsOfMove(flags, say)),
       memory: memoryOf("supernode"),
     }),
-    carryOver: (admin, anonymous) => carryOver(admin, anonymous, runtime, say),
+    carryOver: (admin, anonymous, wasOpen) => carryOver(admin, anonymous, { runtime, wasOpen, say }),
     onComplete: (storage ?? plan.code) !== undefined && move === undefined ? declareStorage : undefined,
     runtime,
     say,
@@ -208,48 +200,29 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   for (const notice of [...command.notices, ...plan.notices]) say(notice);
   for (const text of plan.warnings) output.warning(text, { layout: text });
   warnAboutEncryption(output, encryption);
-  const stopped = stopSignal(() => machine.kill());
-  const stopping = new AbortController();
-  const started = () => ({ address: machine.record?.token ?? "", front: wanted, runtime, signal: stopping.signal });
-  const prepared = Promise.withResolvers<void>();
-  const serve = async (): Promise<void> => {
-    await machine.opened;
-    if (flags.prepare) return prepared.resolve(await takeover?.prepare(started(), move?.hooksFor(started(), declareStorage)));
-    if (move !== undefined) {
-      await front.prepareForCopy(() => machine.record?.token ?? "");
-      await takeover?.copy(started(), move.hooksFor(started(), declareStorage));
-      if (stopping.signal.aborted) return;
-    }
-    if (plan.isNew && own === list[0]) for (const line of await describeLayout(started(), commandVariables(own, port))) say(line);
-    const opened = await front.open(() => machine.record?.token ?? "");
-    command.onEndpoint(opened.s3.endpoint);
-    await machine.noteHttps(wanted.s3.tls !== undefined);
-    await mirror?.start(machine.record?.token ?? "");
-    await backup?.start(() => machine.record?.token ?? "");
-    const isKeyGenerated = own === list[0] && wanted.s3.key === undefined;
-    if (isKeyGenerated && flags.secretsFile !== undefined) writeSecrets(flags.secretsFile, opened.s3);
-    printReady(output, { port, machine, list, own, ...opened }, isKeyGenerated && flags.secretsFile === undefined);
-    await output.flush();
-    void takeover?.watchForMinio(started());
-    await removeMinioFiles(disks, started(), minioFlags, output);
+  const variables = commandVariables(own.directories[0] ?? "", port);
+  const showsRootKey = own === list[0] && wanted.s3.key === undefined;
+  const { secretsFile } = flags;
+  const store: Store = {
+    servers: machine,
+    wanted,
+    loadFront: async () => ({ runtime, front }),
+    takeover,
+    copyHooks: (cluster) => move?.hooksFor(cluster, declareStorage),
+    beforeServing: async (cluster) => {
+      if (plan.isNew && own === list[0]) for (const line of await describeLayout(cluster, variables)) say(line);
+    },
+    removeMinio: (cluster) => removeMinioFiles(disks, cluster, minioFlags, output),
+    mirror,
+    backup,
+    report: new StartReport(output, { secretsFile, isForProgram: false, isEncrypted: !!keyFiles, showsRootKey, variables }),
+    summarize: async () => summarize(machine, list, own),
   };
-  try {
-    await Promise.race([Promise.all([machine.run(), serve()]), prepared.promise, stopped]);
-  } finally {
-    stopping.abort(new QdfsError("INTERRUPTED", "the server is stopping"));
-    await Promise.all([front.drain(), backup?.stop()]);
-    await mirror?.stop();
-    await machine.stop();
-  }
-  return exitOf(takeover);
+  return await supervise(store);
 }
 
 function requireSomethingToPrepare({ prepare }: VolumeFlags, takeover: MinioTakeover | undefined): void {
   if (prepare && takeover === undefined) throw nothingToPrepare();
-}
-
-function exitOf(takeover: MinioTakeover | undefined): Exit {
-  return takeover?.servesNothing ? takeover.endPreparation() : Exit.DONE;
 }
 
 /** The highest parity that a move from these directories can need. Undefined unless they are drives of MinIO. */
@@ -280,39 +253,11 @@ async function applyStorage(
   for (const text of plan) say(text);
 }
 
-interface Running extends OpenFront {
-  readonly machine: Machine;
-  readonly list: MachineList;
-  readonly own: ListedMachine;
-  readonly port: number;
-}
-
-/** What precedes a suggested command. Without it, commands reach the store at the default port, which may be another one. */
-function commandVariables(own: ListedMachine, port: number): string {
-  return port === DEFAULTS.supernode.port ? "" : shellCommand`QDFS_SERVER_DIR=${own.directories[0] ?? ""} `;
-}
-
-function printReady(output: Output, { machine, list, own, port, s3, page }: Running, isSecretShown: boolean): void {
-  const { clusterId = "", token = "" } = machine.record ?? {};
-  const processes = machine.serving;
-  const variable = commandVariables(own, port);
+function summarize({ record, serving }: Machine, list: MachineList, own: ListedMachine): StoreSummary {
   const size = `${formatMany(countDisks(list), "disk")} on ${formatMany(list.length, "machine")}`;
-  const words = [
-    `${list.length === 1 ? "This machine" : own.name} serves cluster ${clusterId}, which has ${size}. Press Ctrl-C to stop it.`,
-    ...processes.map(({ id, grpc, dataDir, pid }) => `  ${id.padEnd(10)} ${grpc.padEnd(22)} ${dataDir}  pid ${pid}`),
-    `On this machine, root and the owner of the data directories need no token: ${variable}qdfs status`,
-    ...(page === undefined ? [] : [`To see it in your browser: ${localUrl(page)} (sign in with the root key)`]),
-    ...formatAccess(s3, isSecretShown),
+  const lines = [
+    `${list.length === 1 ? "This machine" : own.name} serves cluster ${record?.clusterId}, which has ${size}. Press Ctrl-C to stop it.`,
+    ...serving.map(({ id, grpc, dataDir, pid }) => `  ${id.padEnd(10)} ${grpc.padEnd(22)} ${dataDir}  pid ${pid}`),
   ];
-  const ready = {
-    event: "ready",
-    role: "cluster",
-    clusterId,
-    machine: own.name,
-    supernode: parseToken(token).addresses.join(","),
-    processes,
-    s3: { ...accessOf(s3), ...(!isSecretShown && { secretKey: undefined }) },
-    console: page,
-  };
-  output.row(ready, words.join("\n"));
+  return { lines, fields: { clusterId: record?.clusterId, machine: own.name } };
 }

@@ -24,10 +24,7 @@ import { MoveReport } from "../output/migration-report.ts";
 import type { Output } from "../output/output.ts";
 import { reportPreparation } from "../output/preparation-report.ts";
 import { minioKey } from "./s3-access.ts";
-import { COPIES_MINIO, serveStandby } from "./standby.ts";
-import type { StartedCluster, StartupHooks } from "./startup-hooks.ts";
-import type { WantedFront } from "./up-front.ts";
-import { storeUpKey } from "./up-s3.ts";
+import type { StartedCluster } from "./started-cluster.ts";
 
 const WATCH_INTERVAL_MS = 5_000;
 
@@ -36,7 +33,7 @@ export interface TakeoverFlags extends VolumeFlags, PrepareFlags {
   readonly compat?: boolean;
 }
 
-export class MinioTakeover implements StartupHooks {
+export class MinioTakeover {
   readonly volume: MinioVolume;
   readonly #flags: TakeoverFlags;
   readonly #output: Output;
@@ -62,17 +59,6 @@ export class MinioTakeover implements StartupHooks {
 
   get servesNothing(): boolean {
     return this.#flags.prepare === true;
-  }
-
-  async beforeServing(cluster: StartedCluster): Promise<void> {
-    if (this.servesNothing) return await this.prepare(cluster);
-    const { address, front, runtime } = cluster;
-    if (this.volume.isDone || front === undefined) return;
-    const { connect } = await import("../../client/connect.ts");
-    await using _standby = await serveStandby(front, runtime.timers, COPIES_MINIO);
-    const client = await connect({ addresses: [address], runtime });
-    await storeUpKey(client, runtime, address, { ...front.s3, startLog: this.#output }).finally(() => client.close());
-    await this.copy({ ...cluster, front });
   }
 
   /** Copies the content while MinIO serves. Not even the root key is stored, because it may still change. */
@@ -108,10 +94,7 @@ export class MinioTakeover implements StartupHooks {
   }
 
   /** The cluster must have its root key, and must not serve S3 yet. */
-  async copy(
-    { address, front, runtime, signal }: StartedCluster & { readonly front: WantedFront },
-    hooks?: CopyHooks,
-  ): Promise<void> {
+  async copy({ address, front, runtime, signal }: StartedCluster, hooks?: CopyHooks): Promise<void> {
     const output = this.#output;
     const { connect } = await import("../../client/connect.ts");
     output.notice("S3 answers 503 until MinIO's data has been checked and copied. MinIO's files stay as they are");
@@ -137,8 +120,8 @@ export class MinioTakeover implements StartupHooks {
     }
   }
 
-  async whileServing(cluster: StartedCluster): Promise<void> {
-    void this.watchForMinio(cluster);
+  /** `--remove-minio` for a store with one directory. */
+  async removeIfAsked(cluster: StartedCluster): Promise<void> {
     if (!this.#flags.removeMinio) return;
     await MinioTakeover.reportRemoval(this.#output, () => this.removeOriginals(cluster));
   }

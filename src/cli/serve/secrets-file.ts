@@ -1,6 +1,6 @@
 /** Where the secrets that a server makes go: to a terminal, or to a private file. Any other output may end up in a log. */
 import { createHash } from "node:crypto";
-import { accessSync, constants, existsSync, fstatSync, mkdirSync, mkdtempSync, statSync } from "node:fs";
+import { accessSync, constants, existsSync, fstatSync, mkdirSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { Option } from "clipanion";
@@ -49,6 +49,16 @@ export function answersWithSecrets(named: string | undefined, json: boolean): bo
 /** The file for the secrets that a server may not print. The caller prints its name. Call this only if there is a secret. */
 export function secretsFileFor(named: string | undefined, dataDir: string, isEncrypted: boolean): string {
   return named ?? (isEncrypted ? secretsFileOutside(dataDir) : join(resolve(dataDir), GENERATED_SECRETS));
+}
+
+/** Takes the default file off a disk that has been encrypted, and returns where it is now. @throws QdfsError LOCAL_FILE */
+export function moveSecretsOutside(dataDir: string): string | undefined {
+  const from = secretsFileFor(undefined, dataDir, false);
+  if (!existsSync(from)) return undefined;
+  const to = secretsFileOutside(dataDir);
+  writeDurably(to, Buffer.from(`${[...linesOf(to), ...linesOf(from)].join("\n")}\n`));
+  rmSync(from);
+  return to;
 }
 
 /** The disk of an encrypted store must hold no readable secret, so the file is among the user's settings. */

@@ -8,8 +8,8 @@ import { FIRST_PORTS, reserveRange } from "../../host/supervisor/port-ranges.ts"
 import { readChosenPort } from "../../host/supervisor/up-directory.ts";
 import { FIRST_PORT_MAX } from "./up-options.ts";
 
-/** The ports of the SuperNode and of the first DataNode, relative to --port. */
-const OFFSETS: readonly number[] = [0, 80, 101, 181];
+/** The ports of the SuperNode, of the machine and of the first DataNode, relative to --port. */
+const OFFSETS: readonly number[] = [0, 80, 100, 101, 181];
 
 interface S3Address {
   readonly host: string;

@@ -1,12 +1,13 @@
 /** The life of a server process: it prints the ready line, serves until a signal comes, and drains. */
 
 import { rmdirSync, rmSync } from "node:fs";
-import { dirname } from "node:path";
+import { dirname, join } from "node:path";
 import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { Exit, messageOf } from "../../core/base/errors.ts";
 import { DRAIN_MS } from "../../core/limits.ts";
 import { PARENT_ENV, type ReadyLine } from "../../host/supervisor/child-protocol.ts";
 import { processTimers } from "../../host/supervisor/time-limit.ts";
+import { GENERATED_SECRETS, OWN_TOKEN } from "../../host/supervisor/up-directory.ts";
 import type { Output } from "../output/output.ts";
 import { takeSignals } from "../process/signals.ts";
 
@@ -97,6 +98,7 @@ function stopRequest(): Promise<StopRequest> {
 function removeData(dataDir: string): void {
   try {
     rmSync(dataDir, { recursive: true, force: true });
+    for (const name of [GENERATED_SECRETS, OWN_TOKEN]) rmSync(join(dirname(dataDir), name), { force: true });
     rmdirSync(dirname(dataDir));
   } catch {
     // The parent directory still holds data of another child, or other files.

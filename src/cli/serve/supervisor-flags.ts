@@ -10,6 +10,7 @@ export interface SupervisorFlags extends BackupFlags, ChildFlags, EncryptionFlag
   readonly nodes: string | undefined;
   readonly supernodes: string | undefined;
   readonly port: string;
+  readonly advertise: string | undefined;
   readonly temp: boolean;
   readonly quorum: string | undefined;
   readonly storage: string | undefined;

@@ -9,7 +9,7 @@ import { type RootKeyOptions, storeRootKey } from "./root-key.ts";
 import type { StartLog, StartSource } from "./start-record.ts";
 import { type PostponeBucket, provisionBuckets, type WantedBucket } from "./wanted-buckets.ts";
 
-const NO_LOG: StartLog = { notice() {}, warning() {} };
+export const NO_LOG: StartLog = { notice() {}, warning() {} };
 
 export interface ProvisionOptions extends RootKeyOptions {
   /** All buckets that the source declares. Undefined: this call is not about buckets. */

@@ -29,3 +29,6 @@ export type ParentKind = "kept" | "temporary" | "chaos" | "gateway";
 
 /** The cluster secret, which `qdfs server` passes to a SuperNode that founds a cluster or joins one. */
 export const SECRET_ENV = "QDFS_PARENT_SECRET";
+
+/** The value of --audit-anchor for the SuperNodes. Its URL can be a credential, and all users can read a process's arguments. */
+export const ANCHOR_ENV = "QDFS_PARENT_ANCHOR";

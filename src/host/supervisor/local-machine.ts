@@ -18,47 +18,58 @@ const DEFAULT_PORT = 7000;
 const ANSWER_BYTES_MAX = 256 * 1024;
 
 /**
- * The record of the `qdfs server` on this machine, or undefined if none runs on the default port. QDFS_SERVER_DIR names one of
- * its directories instead, which also works while it is stopped.
+ * The record of the `qdfs server` on this machine, or undefined if none with a list runs on this port. QDFS_SERVER_DIR names one
+ * of its directories instead, which also works while it is stopped.
  * @throws QdfsError ACCESS_DENIED: this user may not read the record; CLUSTER_UNREACHABLE: the machine is not a member yet
  */
 export async function findLocalMachine(port = DEFAULT_PORT): Promise<MachineRecord | undefined> {
+  const found = await findCredentials(port);
+  return typeof found === "object" ? found : undefined;
+}
+
+/** The record of a machine with a list, or the token of a secure store with one directory. @throws as findLocalMachine */
+async function findCredentials(port: number): Promise<MachineRecord | string | undefined> {
   const named = process.env.QDFS_SERVER_DIR;
   const answer: LocalAnswer | undefined = named
     ? { directories: [named], problems: [] }
     : await askForDirectories(port, () => needsNoToken(port));
   if (answer === undefined) return undefined;
-  const { directories: paths, problems, onlyDisk } = answer;
-  if (paths.length === 0 && problems.length > 0) {
-    const hint = onlyDisk
-      ? "mount or repair that disk (see dmesg). If it is lost, start with an empty one, and restore your backup, which lacks all later writes"
-      : "mount the right disks, or empty ones in place of lost ones. Until then, run the command on another machine";
-    throw new QdfsError("CLUSTER_UNREACHABLE", `\`qdfs server\` on this machine waits for its disks. ${problems.join("; ")}`, {
-      hint,
-    });
-  }
-  if (paths.length === 0) {
-    const hint = "its log says what it waits for";
-    throw new QdfsError("CLUSTER_UNREACHABLE", "`qdfs server` on this machine is not a member of a cluster yet", { hint });
-  }
-  const [{ readMachineRecord }, { clusterRootOf }] = await Promise.all([
+  const { problems, onlyDisk, tokenIn } = answer;
+  // A command must not touch a disk that may hang.
+  const paths = tokenIn === undefined || onlyDisk?.fault === "hung" ? answer.directories : [tokenIn];
+  if (paths.length === 0) throw unavailable(answer);
+  const [{ readMachineRecord }, { readOwnToken }, { clusterRootOf }] = await Promise.all([
     import("./machines/machine-record.ts"),
+    import("./own-token.ts"),
     import("./up-directory.ts"),
   ]);
-  let why = `${paths[0]} has no machine.json that this user can read`;
+  let why = `${paths[0]} has no token that this user can read`;
   let advice = "run the command as root or as the owner of the data directories";
-  for (const path of paths) {
+  for (const root of paths.map(clusterRootOf)) {
     try {
-      const record = readMachineRecord(clusterRootOf(path), "recorded");
-      if (record !== undefined) return record;
+      const found = readMachineRecord(root, "recorded") ?? (await readOwnToken(root));
+      if (found !== undefined) return found;
     } catch (error) {
       if (!(error instanceof QdfsError)) throw error;
       why = error.message;
       if (error.code === "WRONG_KEY") advice = "give the command the same encryption key as the server";
     }
   }
+  if (onlyDisk !== undefined) throw unavailable({ problems, onlyDisk });
   const hint = `${advice}, or log in with a token: qdfs login`;
   throw new QdfsError("ACCESS_DENIED", `the cluster on this machine needs a token (${why})`, { hint });
+}
+
+function unavailable({ problems, onlyDisk }: Omit<LocalAnswer, "directories">): QdfsError {
+  const server = "`qdfs server` on this machine";
+  if (problems.length === 0)
+    return new QdfsError("CLUSTER_UNREACHABLE", `${server} is not a member of a cluster yet`, {
+      hint: "its log says what it waits for",
+    });
+  const hint = onlyDisk
+    ? "mount or repair that disk (see dmesg). If it is lost, start with an empty one, and restore your backup, which lacks all later writes"
+    : "mount the right disks, or empty ones in place of lost ones. Until then, run the command on another machine";
+  return new QdfsError("CLUSTER_UNREACHABLE", `${server} waits for its disks. ${problems.join("; ")}`, { hint });
 }
 
 /** HOST:PORT of the machine port on loopback. The token has the addresses of SuperNodes, from whose port all others follow. */
@@ -72,9 +83,9 @@ export function machinePortOf({ token }: MachineRecord): string {
  * cluster when no SuperNode answers.
  * @throws QdfsError as findLocalMachine
  */
-export async function findLocalToken(): Promise<string | undefined> {
-  const record = await findLocalMachine();
-  if (record === undefined) return undefined;
+export async function findLocalToken(port = DEFAULT_PORT): Promise<string | undefined> {
+  const record = await findCredentials(port);
+  if (typeof record !== "object") return record;
   const [first] = addressesIn([record.token]);
   if (first === undefined) return record.token;
   const { dataNodeAddress } = await import("./machines/disk-plan.ts");
@@ -112,13 +123,14 @@ function directoriesFrom(socket: Socket): Promise<LocalAnswer | undefined> {
   socket.on("data", (text: string) => {
     answer += text;
     const body = parseJson(answer.slice(answer.indexOf("\r\n\r\n")));
-    const { directories, problems, onlyDisk }: Partial<Record<keyof LocalAnswer, unknown>> =
+    const { directories, problems, onlyDisk, tokenIn }: Partial<Record<keyof LocalAnswer, unknown>> =
       typeof body === "object" ? { ...body } : {};
     if (Array.isArray(directories))
       resolve({
         directories: directories.map(String),
         problems: [problems ?? []].flat().map(String),
         onlyDisk: asDiskProblem(onlyDisk),
+        tokenIn: typeof tokenIn === "string" ? tokenIn : undefined,
       });
     else if (answer.length > ANSWER_BYTES_MAX) resolve(undefined);
   });
@@ -135,7 +147,7 @@ function asDiskProblem(value: unknown): DiskProblem | undefined {
   );
 }
 
-/** Whether the server at the default address belongs to an open or mixed cluster, or is too old to speak HTTP there. */
+/** Whether the server at the default address belongs to an open or mixed cluster. */
 async function needsNoToken(port: number): Promise<boolean> {
   const { findHttpPort } = await import("../../adapters/transport/server-hints.ts");
   try {

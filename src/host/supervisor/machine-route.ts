@@ -1,4 +1,4 @@
-/** Where other machines, and commands on the same machine, reach a `qdfs server` that has a list (machines/machine-port.ts). */
+/** Where other machines, and commands on the same machine, reach `qdfs server` (machines/machine-port.ts). */
 import type { DiskProblem } from "../../core/cluster/health/disk-problem.ts";
 
 /** The machine port is this much above --port. The ports of the DataNodes follow it. */
@@ -14,4 +14,6 @@ export interface LocalAnswer {
   readonly problems: readonly string[];
   /** Set by a server without a list (directory-report.ts). */
   readonly onlyDisk?: DiskProblem | undefined;
+  /** Set by a secure server without a list: the directory that has its token (own-token.ts). */
+  readonly tokenIn?: string | undefined;
 }

@@ -2,7 +2,7 @@
  * `qdfs encrypt` for all directories of a stopped machine. Each step is done for all servers before the next one begins. So from
  * the first change to the last, some directory is marked as partly encrypted, and no server starts (server-directories.ts).
  */
-import { existsSync, readdirSync, realpathSync, statSync } from "node:fs";
+import { existsSync, readdirSync, realpathSync, rmSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { filesAt } from "../../adapters/storage/encrypt/contents.ts";
 import { Conversion, type Room } from "../../adapters/storage/encrypt/conversion.ts";
@@ -20,10 +20,26 @@ import { SERVED_HTTPS } from "./https-note.ts";
 import { LOCAL_MACHINE, parseMachineList } from "./machines/machine-list.ts";
 import { hasSealedRecord, type MachineRecord, readMachineRecord, writeMachineRecord } from "./machines/machine-record.ts";
 import { serverDirectoriesIn } from "./server-directories.ts";
-import { asDataDirFailure, CHOSEN_PORT, clusterRootOf, MACHINE_FILE, NODE_COUNT } from "./up-directory.ts";
+import {
+  asDataDirFailure,
+  CHOSEN_PORT,
+  clusterRootOf,
+  GENERATED_SECRETS,
+  MACHINE_FILE,
+  NODE_COUNT,
+  OWN_TOKEN,
+} from "./up-directory.ts";
 
-/** These files beside the servers' directories hold no data of users, or are sealed. */
-const KNOWN_FILES: readonly string[] = [MACHINE_FILE, NODE_COUNT, CHOSEN_PORT, SERVED_HTTPS, "moved.json"];
+/** These files beside the servers' directories hold no data of users, or are sealed or taken off the disk. */
+const KNOWN_FILES: readonly string[] = [
+  MACHINE_FILE,
+  OWN_TOKEN,
+  GENERATED_SECRETS,
+  NODE_COUNT,
+  CHOSEN_PORT,
+  SERVED_HTTPS,
+  "moved.json",
+];
 
 export interface ConversionOptions {
   /** Directories, ranges or URLs, as a server takes them. */
@@ -91,6 +107,11 @@ export class StoreConversion implements Disposable {
     return this.#listed.some(({ root, record }) => root === undefined || (record !== undefined && record.name !== LOCAL_MACHINE));
   }
 
+  /** The directories in which a server may have saved its generated secrets. */
+  get roots(): readonly string[] {
+    return this.#listed.map(({ root, path }) => root ?? path);
+  }
+
   get hasMinioFiles(): boolean {
     return this.#listed.some(({ path }) => existsSync(join(path, SYSTEM)));
   }
@@ -111,7 +132,9 @@ export class StoreConversion implements Disposable {
     for (const server of this.#servers)
       await server.encryptFiles(advance).catch((error: unknown) => Promise.reject(fileFailure(error, server.path)));
     for (const { root, record } of this.#listed) {
-      if (root === undefined || record === undefined) continue;
+      if (root === undefined) continue;
+      at(root, () => rmSync(join(root, OWN_TOKEN), { force: true })); // The next start writes a sealed one.
+      if (record === undefined) continue;
       at(root, () => (hasSealedRecord(root) ? syncDirectoryNow(root) : writeMachineRecord(root, record, this.#keyFiles)));
     }
     for (const server of this.#servers) at(server.path, () => server.finish());

@@ -1,4 +1,4 @@
-/** The processes of `qdfs up`: starts them in order, waits until all serve, restarts them, stops them in order. */
+/** One start of the servers in one directory: starts them in order, waits until all serve, restarts them, and stops them. */
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -7,8 +7,9 @@ import { pinOwnCluster, unpinOwnCluster } from "../../client/cluster/own-cluster
 import type { Client } from "../../client/connect.ts";
 import { formatToken, tokenIn } from "../../core/access/token.ts";
 import { untilSharedMs } from "../../core/base/concurrency/rest.ts";
-import { QdfsError } from "../../core/base/errors.ts";
+import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
+import { formatAddress, parseAddress } from "../../core/base/units.ts";
 import { isLeaderless, superNodeName } from "../../core/cluster/map/supernodes.ts";
 import { CLUSTER_START_MS, CONNECT_MS } from "../../core/limits.ts";
 import { NodeState, SecurityMode } from "../../core/wire/generated/messages.ts";
@@ -16,14 +17,16 @@ import type { ReadyLine } from "./child-protocol.ts";
 import { type ChildOptions, ChildServer } from "./child-server.ts";
 import { type DirectoryProblem, DirectoryReport } from "./directory-report.ts";
 import { formerPort } from "./former-port.ts";
+import type { OwnNetwork } from "./own-network.ts";
 import { RestartLoop, type RestartPolicy } from "./restart-loop.ts";
 import { upDataNodes } from "./up-datanodes.ts";
-import { SUPER } from "./up-directory.ts";
+import { ownNodeFilter, SUPER } from "./up-directory.ts";
 import { superNodeDirectories, type UpSuperNode, upSuperNodes } from "./up-supernodes.ts";
 
 /** The first DataNode's port is this much above the SuperNode's. */
 const NODE_PORT_OFFSET = 101;
 const POLL_MS = 20;
+const VOUCH_MS = 200;
 const DISK_WATCH_MS = 1_000;
 /** The pause doubles only with starts that fail. Every successful start resets it. */
 const RESTARTS: RestartPolicy = { pauseMs: 500, pauseMsMax: 30_000, steadyMs: 0 };
@@ -63,10 +66,15 @@ export interface UpClusterOptions {
   /** The keys of all data directories, if they are encrypted. */
   readonly keyFiles: KeyFiles | undefined;
   readonly restart: boolean;
+  /** Whether the cluster is, or is to become, secure. */
+  readonly secure: boolean;
+  readonly network: OwnNetwork;
+  /** True for `qdfs server`, and false for `qdfs up`. */
+  readonly isServer: boolean;
   /** Creates the token with which new DataNodes join a secure cluster. */
   readonly joinToken: (client: Client, addresses: readonly string[]) => Promise<string>;
   /** Called once all DataNodes are serving, for example to set the erasure code. */
-  readonly onServing?: (client: Client) => Promise<void>;
+  readonly onServing?: (client: Client, serving: readonly ReadyLine[]) => Promise<void>;
   /** All disks were restored from a snapshot. */
   readonly restored: boolean;
   /** Passed on to every DataNode. */
@@ -86,6 +94,7 @@ export class UpCluster {
   readonly #supernodes: ChildServer[] = [];
   #nodes: readonly ChildServer[] = [];
   readonly #restarts: RestartLoop[] = [];
+  readonly #report: DirectoryReport;
   #stopping = false;
   #address = "";
   /** Resolves with the error of a server that has exited, if a restart would fail in the same way. */
@@ -93,6 +102,7 @@ export class UpCluster {
 
   constructor(options: UpClusterOptions) {
     this.#options = options;
+    this.#report = new DirectoryReport(options.port);
   }
 
   /** The cluster's address, with its administrator's token if it is secure. Available after `start`. */
@@ -112,7 +122,7 @@ export class UpCluster {
   }
 
   async #start(): Promise<readonly ReadyLine[]> {
-    const { nodes, port, dataDir, keyFiles, restored, superFlags } = this.#options;
+    const { nodes, port, dataDir, keyFiles, restored, secure, network } = this.#options;
     const places = Array.from({ length: nodes }, (_, index) => `dn${index + 1}`);
     if (existsSync(join(dataDir, SUPER)) && !existsSync(join(dataDir, SUPER, "map.db"))) {
       const { replaceLostMap } = await import("../../adapters/storage/lost-map.ts");
@@ -129,22 +139,26 @@ export class UpCluster {
     const member = names.find((name) => !isNew(name));
     // Refuse to start without the SuperNode's directory, because a new SuperNode would create a different cluster.
     if (member !== undefined && superNodeDirectories(dataDir).length === 0) throw lostSuperNode(dataDir, member);
-    const planned = await upSuperNodes({ ...this.#options, secure: superFlags.includes("--secure") });
+    const planned = await upSuperNodes(this.#options);
     const [first, ...standbys] = planned.members;
     const dataNode = (name: string, at: string, freePort = 0, firstArgs: readonly string[] = []): ChildServer => {
       const own = port === 0 ? freePort : port + NODE_PORT_OFFSET + places.indexOf(name);
-      return this.#child("datanode", name, own, name, this.#options.nodeFlags, { supernode: at, firstArgs });
+      return this.#child("datanode", name, own, name, [...this.#options.nodeFlags, ...network.nodeFlags], {
+        supernode: at,
+        firstArgs,
+      });
     };
     const needsMembers = member !== undefined && standbys.length === 0 && (await this.#needsMembers(first));
     // The only DataNode loads its code while the SuperNode starts, unless it needs a port or a token from that.
-    const isHeld = !needsMembers && nodes === 1 && standbys.length === 0 && port !== 0 && !superFlags.includes("--secure");
+    const isHeld = !needsMembers && nodes === 1 && standbys.length === 0 && port !== 0 && !secure;
     const early = needsMembers || isHeld ? names.filter((name) => !isNew(name)) : [];
     // Pass --restored at the first start only, because it would be refused later, while the DataNodes are running.
     const starting = this.#startSuperNode(first, restored ? ["--restored"] : []);
-    this.#nodes = early.map((name) => dataNode(name, `127.0.0.1:${first.port}`, 0, isHeld ? ["--held"] : []));
+    this.#nodes = early.map((name) => dataNode(name, formatAddress(network.name, first.port), 0, isHeld ? ["--held"] : []));
     const [supernode, others, served] = await Promise.all([
       starting.then((ready) => {
         if (isHeld) this.#nodes[0]?.tell("begin");
+        if (network.moved.length > 0) void this.#admitMoved(ready).catch(ignoreFailure);
         return ready;
       }),
       Promise.all(standbys.map((one) => this.#startSuperNode(one, []))),
@@ -166,32 +180,50 @@ export class UpCluster {
     // Members may need each other to start, so they start together. New DataNodes start in turn, so that numbers and ports match.
     const ready = await Promise.all([...served, ...members.map((node) => node.start())]);
     for (const node of newcomers) ready.push(await node.start());
-    // Add SuperNodes after the DataNodes, which must first have reported that they support several SuperNodes (P45).
     const keys = tokenIn([this.#address]) === undefined ? [] : ["--keys-from", supernode.dataDir];
     for (const one of planned.newcomers) supernodes.push(await this.#startSuperNode(one, ["--join", supernode.grpc, ...keys]));
     if (planned.newcomers.length > 0) this.#address = await addressOf(supernodes, keyFiles);
-    await this.#allServe();
-    if (joining.members !== supernode.grpc && members.length > 0)
-      this.#options.say("this cluster was open. To refuse everybody who has no token, run: qdfs security secure");
+    await this.#allServe([...supernodes, ...ready]);
     for (const name of planned.removed)
       this.#options.say(
         `the SuperNode in ${join(dataDir, name)} is a member no more. You can delete that directory, unless you need its audit log`,
       );
     if (this.#options.restart) void this.#watchDisk();
-    return [...supernodes, ...ready];
+    return [...supernodes, ...ready.map(this.#named)];
+  }
+
+  /** Tells commands on this machine where the administrator's token is. */
+  async offerToken(): Promise<void> {
+    await this.#report.offerToken(this.#options.dataDir, this.#options.say);
+  }
+
+  /** Vouches for the DataNodes of this directory whose host has changed, until they serve. */
+  async #admitMoved(supernode: ReadyLine): Promise<void> {
+    const { dataDir, keyFiles, network } = this.#options;
+    const [{ vouchFor }, { connect }] = await Promise.all([import("./closing.ts"), import("../../client/connect.ts")]);
+    const moved = network.moved.filter(await ownNodeFilter(dataDir));
+    const client = await connect({ addresses: [await addressOf([supernode], keyFiles)], cacheDir: null });
+    try {
+      for (
+        ;
+        !this.#stopping && !(this.#nodes.length > 0 && this.#nodes.every(({ serving }) => serving));
+        await Bun.sleep(VOUCH_MS)
+      )
+        await vouchFor(client, moved);
+    } finally {
+      await client.close();
+    }
   }
 
   async #watchDisk(): Promise<void> {
-    const report = new DirectoryReport(this.#options.port);
     let wasHung = false;
     for (; !this.#stopping; await Bun.sleep(untilSharedMs(Date.now(), DISK_WATCH_MS))) {
       const problem = this.#diskProblem();
       // All other problems are logged with the restarts.
       if (problem?.fault === "hung" && !wasHung) this.#options.say(`${problem.directory}: ${problem.error}`);
       wasHung = problem?.fault === "hung";
-      report.set(problem);
+      this.#report.set(problem);
     }
-    report.set(undefined);
   }
 
   /** This looks only at the processes, because a call on the disk could block the gateway. */
@@ -207,19 +239,26 @@ export class UpCluster {
   }
 
   #startSuperNode({ directory, port }: UpSuperNode, firstArgs: readonly string[]): Promise<ReadyLine> {
-    const { nodes, superFlags } = this.#options;
+    const { nodes, superFlags, network } = this.#options;
     const name = directory === SUPER ? "supernode" : directory;
-    const child = this.#child("supernode", name, port, directory, ["--expect", String(nodes), ...superFlags], { firstArgs });
+    const args = ["--expect", String(nodes), ...superFlags, ...network.superFlags];
+    const child = this.#child("supernode", name, port, directory, args, { firstArgs });
     this.#supernodes.push(child);
-    return child.start();
+    return child.start().then(this.#named);
   }
+
+  /** A server reports the address on which it listens, which may be a wildcard. */
+  readonly #named = (ready: ReadyLine): ReadyLine => {
+    const at = (address: string): string => formatAddress(this.#options.network.name, parseAddress(address).port);
+    return { ...ready, grpc: at(ready.grpc), http: at(ready.http) };
+  };
 
   /**
    * Whether the SuperNode will ask the members before it is ready, so that they must start with it. One that was rebuilt from a
    * backup asks for what it lacks. After a restart of the machine, it waits some seconds to hear of its former process (P36).
    */
   async #needsMembers({ directory, port }: UpSuperNode): Promise<boolean> {
-    const { dataDir, restored, superFlags } = this.#options;
+    const { dataDir, restored, secure } = this.#options;
     if (restored || port === 0) return false;
     const [{ hasSameFingerprint, FINGERPRINT_FILE }, { LOCK }] = await Promise.all([
       import("../../adapters/storage/files/fingerprint.ts"),
@@ -228,14 +267,14 @@ export class UpCluster {
     const path = join(dataDir, directory);
     if (!existsSync(join(path, FINGERPRINT_FILE))) return true;
     // With --secure, the members may need a token, which only the running SuperNode has.
-    return !superFlags.includes("--secure") && existsSync(join(path, LOCK)) && !hasSameFingerprint(path, LOCK);
+    return !secure && existsSync(join(path, LOCK)) && !hasSameFingerprint(path, LOCK);
   }
 
   /** Where DataNodes join: the address of the SuperNode, or a token, with which members of an open cluster get their keys. */
   async #joining({ join: token, grpc }: ReadyLine, hasNewcomers: boolean): Promise<Record<"newcomers" | "members", string>> {
-    const becomesSecure = this.#options.superFlags.includes("--secure");
     if (token !== undefined) return { newcomers: token, members: token };
-    if (tokenIn([this.#address]) === undefined || !(hasNewcomers || becomesSecure)) return { newcomers: grpc, members: grpc };
+    if (tokenIn([this.#address]) === undefined || !(hasNewcomers || this.#options.secure))
+      return { newcomers: grpc, members: grpc };
     const { connect } = await import("../../client/connect.ts");
     const addresses = [this.#address];
     const client = await connect({ addresses });
@@ -270,8 +309,8 @@ export class UpCluster {
     args: readonly string[],
     more: Pick<ChildOptions, "supernode" | "firstArgs">,
   ): ChildServer {
-    const { dataDir, temporary, restart, nodes, superFlags, say } = this.#options;
-    const command = superFlags.includes("--server-defaults") ? "server" : "up";
+    const { dataDir, temporary, restart, nodes, isServer, say } = this.#options;
+    const command = isServer ? "server" : "up";
     if (this.#stopping) throw new QdfsError("SHUTTING_DOWN", "the cluster is stopping");
     const restarts = new RestartLoop({
       policy: RESTARTS,
@@ -317,10 +356,11 @@ export class UpCluster {
 
   #stopRestarts(): void {
     this.#stopping = true;
+    this.#report.close();
     for (const restarts of this.#restarts) restarts.stop();
   }
 
-  async #allServe(): Promise<void> {
+  async #allServe(serving: readonly ReadyLine[]): Promise<void> {
     const deadlineMs = performance.now() + CLUSTER_START_MS;
     const { connect } = await import("../../client/connect.ts");
     const client = await connect({ addresses: [this.#address] });
@@ -328,7 +368,7 @@ export class UpCluster {
       for (;;) {
         const waitingFor = this.#stopping ? undefined : await this.#whatIsMissing(client);
         if (this.#stopping) return;
-        if (waitingFor === undefined) return await this.#options.onServing?.(client);
+        if (waitingFor === undefined) return await this.#options.onServing?.(client, serving);
         if (performance.now() > deadlineMs) {
           throw new QdfsError("CLUSTER_WAITING", `the cluster is not ready after ${CLUSTER_START_MS / 1000} s: ${waitingFor}`);
         }

@@ -20,6 +20,8 @@ export const NODES_MAX = 32;
 export const NODE_COUNT = "node_count";
 /** Holds the port that `qdfs server` chose because the default one was in use. No bucket can have this name. */
 export const CHOSEN_PORT = "chosen_port";
+/** Holds the administrator's token of a secure store (own-token.ts). No bucket can have this name. */
+export const OWN_TOKEN = "own_token";
 /** Holds the secrets that a server has generated while it had no terminal. No bucket can have this name. */
 export const GENERATED_SECRETS = "generated_secrets";
 

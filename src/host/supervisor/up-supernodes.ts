@@ -73,11 +73,19 @@ export async function storedSuperNodes(dataDir: string, keyFiles: KeyFiles | und
   });
 }
 
+function newestOf(stored: readonly StoredSuperNode[]): StoredSuperNode | undefined {
+  return stored.toSorted((a, b) => Number(isNewerMap(b.map, a.map)) - Number(isNewerMap(a.map, b.map)))[0];
+}
+
+export function newestMapOf(stored: readonly StoredSuperNode[]): ClusterMap | undefined {
+  return newestOf(stored)?.map;
+}
+
 /** `stored`: the directories that have a map. @throws QdfsError BAD_USAGE, DATA_DIR_UNUSABLE */
 export function planSuperNodes(wanted: WantedSuperNodes, stored: readonly StoredSuperNode[]): UpSuperNodes {
   const { port, restored } = wanted;
   const at = (directory: string): UpSuperNode => ({ directory, port: port === 0 ? 0 : port + DIRECTORIES.indexOf(directory) });
-  const newest = stored.toSorted((a, b) => Number(isNewerMap(b.map, a.map)) - Number(isNewerMap(a.map, b.map)))[0];
+  const newest = newestOf(stored);
   if (newest === undefined)
     return { members: [at(SUPER)], newcomers: DIRECTORIES.slice(1, wanted.supernodes ?? 1).map(at), removed: [] };
   const { map } = newest;
@@ -111,7 +119,6 @@ function refuseImpossible(
   if (count < present.length)
     throw new QdfsError("BAD_USAGE", `this cluster has ${present.length} SuperNodes, not ${count}`, { hint: removal });
   if (count === 1 || !secure || map.security?.mode === SecurityMode.SECURE) return;
-  const hint =
-    present.length > 1 ? removal : "start it with --secure alone, run `qdfs security secure`, and then add --supernodes";
+  const hint = present.length > 1 ? removal : "start it once with --secure alone, and then add --supernodes";
   throw new QdfsError("BAD_USAGE", "a cluster can become secure only while it has one SuperNode", { hint });
 }

@@ -113,20 +113,17 @@ for (const lost of [1, 2])
     await store.untilWhole(2);
   });
 
-withDisks(2, "a changed root password waits for the missing disk, while the previous one serves reads", async (store) => {
+withDisks(2, "while a changed root password waits for the missing disk, the previous one gets nothing", async (store) => {
   const { machine } = store;
-  // One disk of two serves only the puts of which it has heard that they were completed (lost-marks.ts).
-  await Bun.sleep(5_000);
   await machine.stop();
   await store.takeAway(1);
   const secretKey = "another-password";
   const run = machine.start(store.list, { ...ROOT_ENV, MINIO_ROOT_PASSWORD: secretKey });
-  expect(JSON.stringify(await run.ready)).not.toContain(ROOT_KEY.secretKey);
-  await run.says("the new root key is not in force yet");
-  await store.expectReadable();
+  await run.says("S3 waits until the new root key is stored");
+  expect(await statusOf(store.s3.presign("GET", `/${BUCKET}/object-5`))).toBe(503);
 
   await store.bringBack(1);
-  await run.says("the new root key is now in force");
+  await run.ready;
   const statusFor = (caller: S3Caller) => statusOf(caller.presign("GET", `/${BUCKET}/object-5`));
   const renewed = new S3Caller({ endpoint: machine.s3, ...ROOT_KEY, secretKey });
   await until(async () => (await statusFor(renewed)) === 200, "the new password works");
@@ -135,7 +132,8 @@ withDisks(2, "a changed root password waits for the missing disk, while the prev
 
 withDisks(2, "a newly declared bucket waits for the missing disk, while the other buckets are served", async (store) => {
   const { machine } = store;
-  await Bun.sleep(5_000); // as in the previous test
+  // One disk of two serves only the puts of which it has heard that they were completed (lost-marks.ts).
+  await Bun.sleep(5_000);
   await machine.stop();
   await store.takeAway(2);
   const run = machine.start([...store.list, "--bucket", "awaited"], ROOT_ENV);

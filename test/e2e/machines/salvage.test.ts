@@ -6,6 +6,7 @@ import { SALVAGE_RUNBOOK } from "../../../src/core/cluster/map/salvage.ts";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { builtBinary, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { addressIn } from "../../support/qdfs-server.ts";
 import { spawnServer } from "../../support/spawn-server.ts";
 
 const FILES = 40;
@@ -32,7 +33,7 @@ async function startServer(home: string, flags: readonly string[]) {
   const address = `127.0.0.1:${freePort()}`;
   const args = ["server", ...flags, "--address", address, "--port", "0", "--no-console", "--gateways", "1", "--json"];
   const server = spawn(home, args, { MINIO_ROOT_USER: ROOT.accessKeyId, MINIO_ROOT_PASSWORD: ROOT.secretAccessKey });
-  const env = { QDFS_SUPERNODE: (await server.ready).supernode };
+  const env = { QDFS_SUPERNODE: await addressIn(join(home, flags[0]), await server.ready) };
   const run = async (...words: string[]) => {
     const child = Bun.spawn([builtBinary(), ...words], { cwd: home, env: { HOME: home, ...env }, stderr: "pipe" });
     endWithThisProcess(child);

@@ -102,7 +102,7 @@ test.if(LONG)("one start of qdfs up makes a cluster secure again that was made o
   await cluster.start();
   expect(await cluster.run(["cat", "/a"])).toBe("kept");
   await cluster.start("--secure");
-  await cluster.run(["security", "secure", "--lock-out"], admin);
+  await expect(cluster.run(["cat", "/a"])).rejects.toThrow("ACCESS_DENIED");
   expect(await cluster.run(["cat", "/a"], admin)).toBe("kept");
 });
 

@@ -40,11 +40,15 @@ async function typed(script: string): Promise<Record<string, string>> {
 /** Enters a new clone, which is built already. test/install/npm.test.ts runs the real `npm start`. */
 const enterClone = (name: string): string => `mkdir ~/${name}; cd ~/${name}; ln -s "$DIST" dist; cp "$ROOT/README.md" .`;
 
-/** A block of the README, with the S3 key that the first `npm start` has printed. */
+/** A block of the README, with the S3 key that the first `npm start` has saved, because it has no terminal here. */
 function readme(name: string): string {
   return block(README, name)
     .replace(/^npm start\n/, "dist/qdfs up")
-    .replace(/AWS_ACCESS_KEY_ID=KEY \S+/, () => "$(grep -o -m1 'AWS_ACCESS_KEY_ID=[^ ]* [^ ]*' ~/start.out)");
+    .replace(
+      /AWS_ACCESS_KEY_ID=KEY \S+/,
+      () =>
+        "$(sed 's/QDFS_S3_ACCESS_KEY/AWS_ACCESS_KEY_ID/; s/QDFS_S3_SECRET_KEY/AWS_SECRET_ACCESS_KEY/' ~/first/qdfs-data/generated_secrets)",
+    );
 }
 
 /** Waits until the server that was started last has printed the words. Fails if it ends. */

@@ -101,7 +101,10 @@ test.if(WITH_MACHINES)("README.md and docs/start/cluster.md start clusters on se
   const texts = await Promise.all(["README.md", "docs/start/cluster.md"].map((page) => Bun.file(page).text()));
   const blocks = new Map([...texts.join("").matchAll(/^```sh (\S+)\n(.*?)^```$/gms)].map(([, name, block]) => [name, block]));
   const ours = (text: string) =>
-    text.replaceAll(/\/(?=data|disk)/g, `${network.mount}/`).replaceAll(/ cluster-secret/g, ` ${network.secretFile}`);
+    text
+      .replaceAll(/\/(?=data|disk)/g, `${network.mount}/`)
+      .replaceAll(/ cluster-secret/g, ` ${network.secretFile}`)
+      .replace("=KEY MINIO_ROOT_PASSWORD=SECRET", "=my-key MINIO_ROOT_PASSWORD=my-secret");
   /** Types the block's other commands on the first of the machines, and its server's command on all of them. */
   const type = async (name: string, machines: readonly TestMachine[]) => {
     const [commands, server] = ours(blocks.get(name)).split(/^qdfs server (.*)$/m);

@@ -85,7 +85,8 @@ async function prepare(volume: string, ...flags: string[]): Promise<string> {
   const args = ["server", volume, "--prepare", "--port", "0", "--address", "127.0.0.1:0", ...flags];
   const { exit, stdout, stderr } = await runCommand(builtBinary(), args, { env: { HOME: newDir() } });
   expect(exit, stderr).toBe(0);
-  return stdout.toString();
+  const [, secretsFile] = /recovery key of this cluster are in (\S+)\. /.exec(stderr) ?? [];
+  return secretsFile === undefined ? stdout.toString() : readFileSync(secretsFile, "utf8");
 }
 
 slow.each(["", "--tombstone-grace 30d", "--keep-versions 5", "--auto-purge off"])(

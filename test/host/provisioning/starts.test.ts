@@ -9,9 +9,9 @@ import { ROOT_ACCOUNT } from "../../../src/core/cluster/accounts.ts";
 import { parseQuorumSpec } from "../../../src/core/cluster/quorum/quorum-spec.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { readAppliedRecord } from "../../../src/frontends/buckets/provision-record.ts";
-import { identifyMachine } from "../../../src/host/provisioning/machine.ts";
 import { provision } from "../../../src/host/provisioning/provision.ts";
 import { provisionQuorum, provisionStorage, recordNoStorage } from "../../../src/host/provisioning/redundancy.ts";
+import { sourceOf } from "../../../src/host/provisioning/server-start.ts";
 import { applyOnce } from "../../../src/host/provisioning/start-record.ts";
 import { startProvisioned } from "../../cli/provisioning/store.ts";
 import { LONG } from "../../support/long.ts";
@@ -143,7 +143,7 @@ test("only the edits that have failed are repeated, also by the first machine of
   await expect(applyOnce(starter, "buckets", declared, fail)).rejects.toThrow("not yet");
   const standings: string[] = [];
   await applyOnce(
-    { ...starter, source: identifyMachine("node1", true) },
+    { ...starter, source: sourceOf({ name: "node1", isFirst: true }) },
     "buckets",
     declared,
     async (_, one) => void standings.push(one),

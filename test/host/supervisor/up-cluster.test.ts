@@ -17,6 +17,8 @@ test("`up` begins no other cluster in the place of a lost SuperNode", async () =
     temporary: false,
     keyFiles: undefined,
     restart: false,
+    secure: false,
+    network: { name: "127.0.0.1", nodeFlags: [], superFlags: [], moved: [] },
     restored: false,
     nodeFlags: [],
     superFlags: [],

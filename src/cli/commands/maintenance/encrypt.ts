@@ -51,9 +51,10 @@ export class EncryptCommand extends QdfsCommand {
 
   override async run(output: Output): Promise<Exit> {
     if (this.directories.includes("")) throw new QdfsError("BAD_USAGE", "DIR is empty");
-    const [{ StoreConversion }, { minioKmsOf }] = await Promise.all([
+    const [{ StoreConversion }, { minioKmsOf }, { moveSecretsOutside }] = await Promise.all([
       import("../../../host/supervisor/store-conversion.ts"),
       import("../../serve/minio-encryption.ts"),
+      import("../../serve/secrets-file.ts"),
     ]);
     const kms = this.keyFile ? undefined : minioKmsOf(process.env);
     const current = this.keyFile ? resolve(this.keyFile) : kms?.keyFile;
@@ -69,6 +70,8 @@ export class EncryptCommand extends QdfsCommand {
       await output.flush();
       const progress = startProgress(output, "encrypt", "bytes", sizeBytes);
       await store.run(progress.advance).finally(progress.stop);
+      for (const file of store.roots.flatMap((root) => moveSecretsOutside(root) ?? []))
+        output.notice(`the secrets that the server has generated are now in ${file}`);
     }
     for (const server of store.plan) output.row({ ...server, dryRun }, describe(server, dryRun));
     const readable = store.readableFiles();

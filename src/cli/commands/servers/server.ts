@@ -61,8 +61,11 @@ export class MinioServerCommand extends UpCommand {
       With five copies, which MINIO_STORAGE_CLASS_STANDARD=EC:4 also asks for, it runs five, and serves without any two disks.
       --supernodes changes the number for an existing store, and the store remembers it.
 
-      The root key comes from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD. Without them, one is generated and printed. Buckets
-      come from MINIO_DEFAULT_BUCKETS, and from empty directories in DIR. docs/start/one-machine.md lists the other variables.
+      The root key comes from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD. Without them, the last one stays, and the first start
+      generates one. It is printed only on a terminal, and otherwise goes to a private file. Buckets come from
+      MINIO_DEFAULT_BUCKETS, and from empty directories in DIR. docs/start/one-machine.md lists the other variables.
+
+      With --secure and --host, other machines can also use commands, mounts, the library and gRPC, with a token.
 
       If the directories are the drives of a MinIO on one host, the first start checks its data and copies it into DIR/.qdfs:
       objects, versions, bucket settings, policies and users. Without --storage and --quorum, the copy matches MinIO's parity. S3
@@ -218,17 +221,19 @@ export class MinioServerCommand extends UpCommand {
     checkHttps(data !== undefined && hasServedHttps(data));
     requirePreparedFlags(data, { ...this, kmsVariable: minio.kms?.variable });
     const encryption = await encryptionOfDirectory(this, minio.kms, data);
-    const hooks = await this.takeoverOf(data, minio.kms?.key, output);
+    const takeover = await this.takeoverOf(data, minio.kms?.key, output);
     warnAboutEncryption(output, encryption);
     const unmet = minio.parity && formatUnmetParity(minio.parity, "this store has only one directory");
     if (unmet) output.warning(unmet, { layout: unmet });
-    const { empty = hooks?.volume.newBuckets() ?? [], filled = [] } = hooks || data === undefined ? {} : bucketDirectories(data);
+    const { empty = takeover?.volume.newBuckets() ?? [], filled = [] } =
+      takeover || data === undefined ? {} : bucketDirectories(data);
     const flags = {
       ...front,
       ...encryption.flags,
-      ...(hooks?.volume.isDone === false && retentionFlagsOfMove(this, (text) => output.notice(text))),
-      data: hooks?.volume.clusterDir ?? data,
-      hooks,
+      ...(takeover?.volume.isDone === false && retentionFlagsOfMove(this, (text) => output.notice(text))),
+      data: takeover?.volume.clusterDir ?? data,
+      takeover,
+      serverHost: this.host,
       nodesDefault: DEFAULTS.server.nodes,
       s3Port: front.s3Port ?? DEFAULTS.server.s3Port,
       bucket: [...empty, ...front.bucket],
@@ -236,8 +241,7 @@ export class MinioServerCommand extends UpCommand {
     const unserved = filled.map((name) => describeUnserved(`${data}/${name}`));
     const port = isPortChosen ? await this.findPort(output, flags) : this.port;
     if (isPortChosen || Number(port) === DEFAULTS.supernode.port) this.notePort(output, flags.s3Port, port);
-    const exit = await this.up(output, { ...flags, port, isPortChosen }, [...notices, ...unserved]);
-    return hooks?.servesNothing ? hooks.endPreparation() : exit;
+    return await this.up(output, { ...flags, port, isPortChosen }, [...notices, ...unserved]);
   }
 
   /** Chooses the value of --port, and reports it unless it is the default. */
@@ -246,8 +250,8 @@ export class MinioServerCommand extends UpCommand {
     const port = await choosePort(flags.data, s3);
     if (port !== DEFAULTS.supernode.port) {
       const why = `port ${DEFAULTS.supernode.port} was not available at the first start of this store`;
-      const address = this.secure ? "with its token" : `127.0.0.1:${port}`;
-      output.notice(`${why}. Give commands --supernode ${address}, and the server --port ${port} if you add directories`);
+      const way = this.secure ? `QDFS_SERVER_DIR=${flags.data ?? "DIR"}` : `--supernode 127.0.0.1:${port}`;
+      output.notice(`${why}. Give commands ${way}, and the server --port ${port} if you add directories`);
     }
     return String(port);
   }

@@ -1,7 +1,8 @@
 import { Command, Option } from "clipanion";
-import { Exit } from "../../../core/base/errors.ts";
+import type { Exit } from "../../../core/base/errors.ts";
 import { parseCount } from "../../../core/base/units.ts";
 import { SUPERNODES_MAX } from "../../../core/cluster/map/supernodes.ts";
+import { ANCHOR_ENV } from "../../../host/supervisor/child-protocol.ts";
 import { DirectoryReport } from "../../../host/supervisor/directory-report.ts";
 import { reserveRange } from "../../../host/supervisor/port-ranges.ts";
 import { DATA_DEFAULT } from "../../../host/supervisor/up-directory.ts";
@@ -20,9 +21,9 @@ import type { Output } from "../../output/output.ts";
 import { flagsFor } from "../../parsing/arguments.ts";
 import { GatewayCommand } from "../../serve/gateway-command.ts";
 import { awaitMount } from "../../serve/late-boot.ts";
+import { runDirectory } from "../../serve/run-directory.ts";
 import { secretsFileOption } from "../../serve/secrets-file.ts";
 import type { ChildArguments } from "../../serve/supervisor-flags.ts";
-import { runUp } from "../../serve/up-life-cycle.ts";
 import { FIRST_PORT_MAX, type UpFlags, upOptionsOf } from "../../serve/up-options.ts";
 import { DataNodeCommand } from "./datanode.ts";
 import { SuperNodeCommand } from "./supernode.ts";
@@ -44,11 +45,14 @@ export class UpCommand extends GatewayCommand {
 
       An S3 gateway runs, too. The output at startup shows how to connect S3 clients to it.
 
-      With --host, other machines can use S3 and the web console, which then asks for the root key. The servers of the cluster
-      stay on 127.0.0.1, and are restarted if they die. The root key comes from QDFS_S3_ACCESS_KEY and QDFS_S3_SECRET_KEY, or
-      from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD. A new root key revokes the previous one. If these variables are not set, a
-      key is generated. Without --host, a key in MinIO's variables is accepted in addition to the cluster's own key, but is not
-      stored. See docs/start/tour.md.
+      With --host, other machines can use S3 and the web console, which then asks for the root key, and servers that die are
+      restarted. The servers stay on 127.0.0.1, unless you also give --secure. Other machines can then use commands, mounts, the
+      library and gRPC with a token.
+
+      The root key comes from QDFS_S3_ACCESS_KEY and QDFS_S3_SECRET_KEY, or from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD. A new
+      root key revokes the previous one. Without these variables, the last key stays, and the first start generates one. A
+      generated key and the tokens of a secure cluster are printed on a terminal and with --json, and otherwise go to a private
+      file. See docs/start/tour.md.
     `,
     examples: [
       ["A temporary cluster to try things out", "$0 up --temp"],
@@ -62,6 +66,10 @@ export class UpCommand extends GatewayCommand {
   });
 
   readonly host = clusterOptions.host(DEFAULTS.up);
+  readonly advertise = Option.String("--advertise", {
+    description:
+      "HOST with --secure and --host, the name or address under which all machines reach the servers (default: that of --host, or the first address of this machine)",
+  });
   readonly bucket = bucketOption();
   readonly provision = Option.String("--provision", {
     description:
@@ -154,12 +162,13 @@ export class UpCommand extends GatewayCommand {
 
   override async execute(): Promise<Exit> {
     await applyAllowOther(this);
+    if (this.auditAnchor !== undefined) process.env[ANCHOR_ENV] = this.auditAnchor;
     return await super.execute();
   }
 
   override async run(output: Output): Promise<Exit> {
     if (!this.temp) await this.awaitDisk(output, this.data ?? DATA_DEFAULT);
-    return await this.up(output, { ...this, nodesDefault: DEFAULTS.up.nodes });
+    return await this.up(output, { ...this, serverHost: this.host, nodesDefault: DEFAULTS.up.nodes });
   }
 
   protected async awaitDisk(output: Output, directory: string): Promise<void> {
@@ -171,7 +180,6 @@ export class UpCommand extends GatewayCommand {
     const options = await upOptionsOf(flags, childArguments, output);
     await reserveRange(Number(flags.port));
     const noteHealth = (address: string, route: string): void => this.noteHealth(output, address, route);
-    await runUp({ ...options, notices: [...notices, ...options.notices] }, output, noteHealth);
-    return Exit.DONE;
+    return await runDirectory({ ...options, notices: [...notices, ...options.notices] }, output, noteHealth);
   }
 }

@@ -15,10 +15,9 @@ export interface OpenKeys {
 
 /**
  * * added: a standalone gateway adds the key to the existing ones. A later start never revokes it.
- * * own: the command that runs the cluster adds the key.
- * * replacing: like `own`, but also revokes the generated key and earlier `own` keys.
+ * * replacing: the command that runs the cluster stores its root key, which revokes all earlier root keys.
  */
-export type KeyUse = "added" | "own" | "replacing";
+export type KeyUse = "added" | "replacing";
 
 /** Loads the keys of an open cluster, and stores `given`, an access key that clients already use, if there is one. */
 export async function openKeys(
@@ -40,7 +39,7 @@ export async function openKeys(
 function withKey(keys: readonly OpenKey[], given: AccessKey, use: KeyUse): readonly OpenKey[] {
   const others = keys.filter((key) => key.accessKey !== given.accessKey);
   if (use === "replacing") return [...others.filter(({ isAdded }) => isAdded), given];
-  return keys.some((key) => isSameKey(key, given)) ? keys : [...others, { ...given, isAdded: use === "added" }];
+  return keys.some((key) => isSameKey(key, given)) ? keys : [...others, { ...given, isAdded: true }];
 }
 
 /** An open cluster has no accounts, so a key without a secret stands in for the account of the users. */

@@ -91,7 +91,7 @@ export function clusterIdsOf({ record, dataNodes, superNode }: Directory): reado
   return [...new Set(ids)].filter((id) => id !== "");
 }
 
-/** The name says which port the SuperNode has, so that follows the disk to any path. Releases before 0.8.0 ignore these names. */
+/** The name says which port the SuperNode has, so that follows the disk to any path. */
 function furtherDirectories(read: (name: string) => ServerDirectory): readonly ServerDirectory[] {
   return FURTHER_OFFSETS.map((portOffset) => ({ ...read(`${SUPER}.${portOffset + 1}`), portOffset }));
 }

@@ -139,13 +139,14 @@ export class EnteringMachine {
     if (plan.step === "wait") return undefined;
     if (plan.step === "resume") for (const warning of plan.warnings) say(warning);
     const count = superNodeCountOf(superNodes, list, this.#directories);
-    const record = await this.#recordFor(plan, answers);
-    if (record === undefined) return undefined;
+    const found = await this.#recordFor(plan, answers);
+    if (found === undefined) return undefined;
+    const { isOutdated = false, ...record } = found;
     if (plan.step === "resume") say(`found the existing cluster ${record.clusterId} on the disks of this machine`);
     const token = parseToken(record.token);
     const known = plan.step === "found" ? [] : [...token.addresses, ...this.#furtherAddresses()];
     // After a rotation of the key file, the records must be sealed again.
-    const isChanged = keyFiles?.old !== undefined || !isDeepStrictEqual(record, { ...record, ...count });
+    const isChanged = isOutdated || keyFiles?.old !== undefined || !isDeepStrictEqual(record, { ...record, ...count });
     const revision = record.revision + Number(isChanged);
     const state = await MachineState.open({ ...record, ...count, revision }, disks);
     try {

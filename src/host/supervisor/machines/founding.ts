@@ -4,7 +4,6 @@
  * without authentication. Each step can be repeated: until the machine's record is written, the next start begins again.
  */
 
-import { HttpControlDialer } from "../../../adapters/transport/http/control.ts";
 import { type Client, connect } from "../../../client/connect.ts";
 import type { Token } from "../../../core/access/token.ts";
 import { deadline, retry } from "../../../core/base/concurrency/retry.ts";
@@ -12,13 +11,13 @@ import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
 import { codeOf, ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
 import { nodeName } from "../../../core/base/ids.ts";
 import { formatAddress } from "../../../core/base/units.ts";
-import { accountsIn } from "../../../core/cluster/accounts.ts";
+import { accountsIn, isOpen } from "../../../core/cluster/accounts.ts";
 import { standingOf } from "../../../core/cluster/map/standing.ts";
 import { hasSeveral, memberWith } from "../../../core/cluster/map/supernodes.ts";
-import { CLUSTER_START_MS } from "../../../core/limits.ts";
-import { type ClusterMap, LeaveStep, SecurityMode, Standing } from "../../../core/wire/generated/messages.ts";
+import { type ClusterMap, SecurityMode, Standing } from "../../../core/wire/generated/messages.ts";
 import { type ReadyLine, SECRET_ENV } from "../child-protocol.ts";
 import { type ChildOptions, ChildServer } from "../child-server.ts";
+import { closeCluster, type Patience, patiently, vouchFor } from "../closing.ts";
 import { LEFTOVER_MS } from "../leftover-servers.ts";
 import { type Directory, isMember, type ServerDirectory, storedMapOf } from "./directories.ts";
 import { dataNodePort, type Slots } from "./disk-plan.ts";
@@ -47,15 +46,17 @@ export class ClusterFounder {
 
   /** `home` gets the SuperNode. All servers have stopped again when this returns. @throws QdfsError why a server did not start */
   async run(home: Directory, directories: readonly Directory[], slots: Slots, secret: string): Promise<FoundedCluster> {
-    const { list, own, port, quorum, superFlags, runtime } = this.#options;
+    const { list, own, port, quorum, superFlags, keyFiles, runtime } = this.#options;
     const creation = isMember(home.superNode) ? [] : ["--quorum", quorum, "--weights", "size"];
-    const args = [...superFlags, "--secure", "--expect", String(countDisks(list)), ...creation];
+    // With --advertise, the SuperNode of a store that has served other machines agrees to return to loopback.
+    const args = [...superFlags, "--secure", "--advertise", LOCAL_MACHINE, "--expect", String(countDisks(list)), ...creation];
+    const wasOpen = isOpen(storedMapOf(home.superNode, keyFiles) ?? {});
     try {
       const { admin = "" } = await this.#start(home.superNode, { role: "supernode", port, args, env: { [SECRET_ENV]: secret } });
       const client = await connect({ addresses: [admin], runtime, cacheDir: null });
       try {
         const dataNodes = directories.flatMap((directory) => directory.dataNodes.filter(isMember));
-        await this.#secure(client, parseToken(admin), dataNodes, slots);
+        await this.#secure(client, parseToken(admin), dataNodes, slots, wasOpen);
         // These are left from an interrupted founding, or from the time when the list had plain directories.
         for (const name of new Set([own.name, LOCAL_MACHINE])) await removeMachineAccounts(client, name);
         return { token: await addMachineAccounts(client, parseToken(admin), own.name), map: await client.refreshMap() };
@@ -85,7 +86,7 @@ export class ClusterFounder {
         await start(home.superNode);
         await Promise.all(members.map((one) => start(one).catch(ignoreFailure))); // a majority is enough
         const client = await connect({ addresses: [token], runtime, cacheDir: null });
-        await this.#patiently(() => this.#removeOthers(client), "WRONG_STATE").finally(() => client.close());
+        await patiently(this.#patience, () => this.#removeOthers(client), "WRONG_STATE").finally(() => client.close());
       } finally {
         await Promise.all(this.#children.splice(0).map((child) => child.stop()));
       }
@@ -113,7 +114,13 @@ export class ClusterFounder {
   }
 
   /** Gives the DataNodes keys, copies what only an open cluster can read, and then refuses callers without a token. */
-  async #secure(client: Client, admin: Token, directories: readonly ServerDirectory[], slots: Slots): Promise<void> {
+  async #secure(
+    client: Client,
+    admin: Token,
+    directories: readonly ServerDirectory[],
+    slots: Slots,
+    wasOpen: boolean,
+  ): Promise<void> {
     const { own, port, nodeFlags, runtime, carryOver } = this.#options;
     const members = client.map.nodes.filter((node) => standingOf(node) !== Standing.DEAD);
     const present = directories.filter(({ identity }) => members.some(({ diskId }) => diskId === identity?.diskId));
@@ -133,19 +140,12 @@ export class ClusterFounder {
       started = await withTimeout(runtime.timers, 10 * POLL_MS, starting);
       if (started === undefined) await vouchFor(client, members);
     }
-    if (join !== undefined) {
-      // Without partitions, as when the first start was interrupted, nothing is stored, and nothing can be read.
-      if (client.map.partitions.length > 0)
-        await this.#patiently(async () => {
-          const anonymous = await connect({ addresses: [formatAddress(LOCAL_MACHINE, port)], runtime, cacheDir: null });
-          await carryOver(client, anonymous).finally(() => anonymous.close());
-        });
-      await client.removeAccount(join.name);
-      // This is refused until each DataNode has sent a heartbeat with its new keys.
-      await this.#patiently(() => client.setSecurity(SecurityMode.SECURE), "WRONG_STATE");
-    }
-    for (const address of [formatAddress(LOCAL_MACHINE, port), ...started.map(({ grpc }) => grpc)])
-      await this.#patiently(() => this.#requireSecure(address));
+    if (join !== undefined) await client.removeAccount(join.name);
+    await closeCluster(client, {
+      ...this.#patience,
+      addresses: [formatAddress(LOCAL_MACHINE, port), ...started.map(({ grpc }) => grpc)],
+      carryOver: (admin, anonymous) => carryOver(admin, anonymous, wasOpen),
+    });
   }
 
   /**
@@ -166,24 +166,8 @@ export class ClusterFounder {
     return started;
   }
 
-  /** A server starts with its stored map, so it must have the secure one before it listens on the network. */
-  async #requireSecure(address: string): Promise<void> {
-    const connection = new HttpControlDialer(this.#options.runtime).connect(address);
-    try {
-      await connection.getMap();
-    } catch (error) {
-      if (codeOf(error) === "ACCESS_DENIED") return;
-      throw error;
-    } finally {
-      connection.close();
-    }
-    throw new QdfsError("CLUSTER_WAITING", `the server at ${address} still accepts callers without a token`);
-  }
-
-  #patiently(work: () => Promise<void>, alsoOn?: string): Promise<void> {
-    const on = (error: unknown): boolean =>
-      !this.#isStopped && error instanceof QdfsError && (error.retry !== "never" || error.code === alsoOn);
-    return retry({ limit: deadline(this.#options.runtime.clock, CLUSTER_START_MS), on, between: () => Bun.sleep(POLL_MS) }, work);
+  get #patience(): Patience {
+    return { runtime: this.#options.runtime, isStopped: () => this.#isStopped };
   }
 
   async #start(
@@ -214,13 +198,4 @@ function interruptedEnrollments(map: ClusterMap, directories: readonly ServerDir
     if (directory !== undefined && accountsIn(map).some((account) => account.name === name)) interrupted.set(directory, name);
   }
   return interrupted;
-}
-
-/**
- * Admits DataNodes that wait because their address has changed since the machine was restarted (P35). Their old addresses must be
- * on loopback: a process there can reach only this machine's SuperNode, and the lock on its directory shows that it has ended.
- */
-export async function vouchFor(client: Client, nodes: ClusterMap["nodes"]): Promise<void> {
-  for (const { number } of nodes)
-    await client.leave({ node: number, step: LeaveStep.VOUCH, dryRun: false, acceptLoss: false }).catch(ignoreFailure);
 }

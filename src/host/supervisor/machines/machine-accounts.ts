@@ -55,11 +55,12 @@ export async function renameAccounts(client: Client, map: ClusterMap, own: Token
   }
 }
 
-/** Returns the token of the machine's gateway, and creates its account if that is missing. */
-export async function ensureGatewayAccount(client: Client, own: Token, machine: string): Promise<string> {
+/** Returns the token of the machine's gateway, and creates its account if that is missing. A server without a list has no name. */
+export async function ensureGatewayAccount(client: Client, own: Token, machine: string | undefined): Promise<string> {
   const token = { ...own, seed: createHmac("sha256", own.seed).update("gateway").digest().subarray(0, SEED_BYTES) };
-  const name = nameOf("gateway-", machine, own);
-  if ((await client.accounts()).every((account) => account.name !== name)) await addAccount(client, token, name, "gateway");
+  const name = machine === undefined ? "gateway-of-up" : nameOf("gateway-", machine, own);
+  if (!(await client.accounts()).some((account) => account.name === name && isAccountOf(account, token)))
+    await addAccount(client, token, name, "gateway");
   return formatToken(token);
 }
 

@@ -34,7 +34,7 @@ export interface MachineOptions {
   /** Passed on to every SuperNode. */
   readonly superFlags: readonly string[];
   /** Copies the S3 keys and users of an open cluster. The cluster is mixed and on loopback, so `anonymous` can read the keys. */
-  readonly carryOver: (admin: Client, anonymous: Client) => Promise<void>;
+  readonly carryOver: (admin: Client, anonymous: Client, wasOpen: boolean) => Promise<void>;
   /**
    * Sets the storage. The first machine runs it once per start, when all listed disks have joined, and again after a failure.
    */

@@ -11,6 +11,7 @@ import { formatDiskProblem } from "../../../core/cluster/health/disk-problem.ts"
 import { isWildcard } from "../../../core/cluster/map/hosts.ts";
 import type { ReadyLine } from "../child-protocol.ts";
 import { type LocalAnswer, MACHINE_PORT_OFFSET } from "../machine-route.ts";
+import type { Servers } from "../servers.ts";
 import { WaitingLog } from "../waiting-log.ts";
 import { ClusterTasks, type Member } from "./cluster-tasks.ts";
 import { askOthers, EnteringMachine } from "./entering.ts";
@@ -29,7 +30,7 @@ const POLL_MS = 500;
 /** How often a machine asks those with SuperNodes whether it still belongs to their cluster. */
 const WATCH_MS = 2_000;
 
-export class Machine {
+export class Machine implements Servers {
   readonly #options: MachineOptions;
   readonly #log: WaitingLog;
   readonly #entering: EnteringMachine;
@@ -56,7 +57,10 @@ export class Machine {
     return this.#member?.state.record;
   }
 
-  /** Records whether this start serves HTTPS. */
+  get address(): string {
+    return this.record?.token ?? "";
+  }
+
   async noteHttps(servedHttps: boolean): Promise<void> {
     if ((this.record?.servedHttps ?? false) === servedHttps) return;
     this.#member?.state.update({ servedHttps });

@@ -51,7 +51,8 @@ export function holdingsOf({ name, secret, directories, storedMap }: OwnFacts): 
       `no listed directory has the SuperNode of cluster ${clusterId}. Is a disk not mounted?`,
     );
   const hasDataNode = directories.some(({ dataNodes }) => dataNodes.some(isMember));
-  if (map === undefined || !isOnLoopback(map)) return { clusterId, holds: clusterId === "" ? "empty" : "unrecorded", record };
+  if (map === undefined || !isStandalone(map, record))
+    return { clusterId, holds: clusterId === "" ? "empty" : "unrecorded", record };
   // A founding that was interrupted before it wrote the record has admitted nobody, so it begins again.
   if (map.nodes.length === 0 && !hasDataNode && record === undefined) return { clusterId: "", holds: "empty", record };
   requireWhole(map, directories);
@@ -65,10 +66,10 @@ export function newestRecord(directories: readonly Directory[]): MachineRecord |
   return recorded.sort((a, b) => rank(b) - rank(a) || (b.record?.revision ?? 0) - (a.record?.revision ?? 0))[0]?.record;
 }
 
-function isOnLoopback({ supernodes, nodes }: ClusterMap): boolean {
-  return [...supernodes, ...nodes.map(({ grpc }) => grpc)].every(
-    (address) => address === NO_ADDRESS || isLoopback(hostOf(address)),
-  );
+/** A store with one directory has no record, and may have served other machines at the one host of all its servers. */
+function isStandalone({ supernodes, nodes }: ClusterMap, record: MachineRecord | undefined): boolean {
+  const hosts = [...supernodes, ...nodes.map(({ grpc }) => grpc)].filter((address) => address !== NO_ADDRESS).map(hostOf);
+  return new Set(hosts.filter((host) => !isLoopback(host))).size <= (record === undefined ? 1 : 0);
 }
 
 /** A cluster can get new addresses and keys only if all its servers are in the listed directories. */

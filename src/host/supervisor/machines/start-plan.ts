@@ -21,7 +21,7 @@ export interface OwnState {
   /** Empty if the directories belong to no cluster. */
   readonly clusterId: string;
   /**
-   * `empty`: there is no data. `standalone`: the directories hold a whole cluster that has run on loopback only. `member`: they
+   * `empty`: there is no data. `standalone`: the directories hold a whole cluster that has run on this machine only. `member`: they
    * have the machine's record. `unrecorded`: they hold servers of a larger cluster, but no record.
    */
   readonly holds: "empty" | "standalone" | "member" | "unrecorded";
@@ -132,7 +132,7 @@ export function checkRivals(own: MachineReport, answers: Answers): string | unde
   throw new QdfsError("WRONG_CLUSTER", `${why}, which are most of the listed machines`, { hint: advice });
 }
 
-/** Whether members answer, and none of them has this machine in its list. Older versions do not report their lists. */
+/** Whether members answer, and none of them has this machine in its list. */
 export function isUnlisted(name: string, answers: Answers): boolean {
   const members = reportsIn(answers).filter(({ member }) => member !== undefined);
   return members.length > 0 && members.every(({ machines }) => machines?.includes(name) === false);

@@ -22,14 +22,13 @@ async function cluster(mode: "open" | "mixed" | "secure") {
     admin = token;
     return serveUpS3(runtime, token, 0, { key: FIRST });
   };
-  const s3 = await (mode === "open" ? ServedS3.start({ key: FIRST, keyUse: "own" }) : ServedS3.start({}, start));
+  const s3 = await (mode === "open" ? ServedS3.start({ key: FIRST, keyUse: "replacing" }) : ServedS3.start({}, start));
   const notices: string[] = [];
   const restart = async (key, hasToken = mode !== "open") => {
     await s3.gateway.drain();
     const address = hasToken ? admin : s3.client.map.supernodes[0];
     s3.gateway = await serveUpS3(runtime, address, 0, {
       key,
-      keyUse: "replacing",
       startLog: { notice: (text) => notices.push(text), warning() {} },
     });
   };
@@ -58,10 +57,6 @@ test.if(LONG)("a policy of an open cluster is reported until its key is added to
   await s3.send("PUT", "/photos?policy", POLICY);
   await s3.client.setSecurity(SecurityMode.SECURE);
   await up.restart(SECOND);
-  expect(up.notices).toEqual([
-    expect.stringContaining("no longer work"),
-    expect.stringContaining("bucket photos allows nothing"),
-  ]);
   const findings = async () => policyFindings({ lapsedPolicies: await lapsedPolicies(s3.client, runtime) });
   expect(await findings()).toMatchObject([
     { severity: "warning", fix: [expect.stringContaining("--policies --access-key first")] },

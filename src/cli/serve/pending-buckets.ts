@@ -4,7 +4,7 @@ import { messageOf } from "../../core/base/errors.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { StartLog } from "../../host/provisioning/start-record.ts";
 import type { PostponeBucket } from "../../host/provisioning/wanted-buckets.ts";
-import { isTemporary } from "../serve/standby.ts";
+import { isTemporary } from "./standby.ts";
 
 /** How long S3 waits for the buckets, so that they exist after an ordinary start. */
 const WAIT_MS = 15_000;
@@ -23,9 +23,13 @@ export class PendingBuckets {
     this.#log = log;
   }
 
+  get hasAny(): boolean {
+    return this.#names.size > 0;
+  }
+
   /** Whether it is time for another attempt. */
   get isDue(): boolean {
-    return this.#names.size > 0 && this.#clock.monotonicMs() >= this.#retryAtMs;
+    return this.hasAny && this.#clock.monotonicMs() >= this.#retryAtMs;
   }
 
   /** Runs `provision`, and logs which buckets begin or cease to wait. */

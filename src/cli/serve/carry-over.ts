@@ -12,19 +12,30 @@ import { UserAdministration } from "../../frontends/iam/users/administration.ts"
 /** The rights that every key has in an open cluster. Bucket policies stay in force as long as their authors have them. */
 const OPEN_RIGHTS = { role: "writer", prefixes: ["/"], untilMs: 0, policies: true, signatureV2: true } as const;
 
+export interface CarryOptions {
+  readonly runtime: Runtime;
+  /** Whether the last start has served an open cluster. */
+  readonly wasOpen: boolean;
+  readonly say: (text: string) => void;
+}
+
 /**
- * The cluster must be mixed, because only a client without a token can read the open keys. It has only ever listened on loopback,
- * so its users are adopted without confirmation, as by `qdfs up --secure`.
+ * The cluster must be mixed, because only a client without a token can read the open keys. It listens only on loopback, so its
+ * users are adopted without confirmation.
  */
-export async function carryOver(admin: Client, anonymous: Client, runtime: Runtime, say: (text: string) => void): Promise<void> {
-  const openKeys = (await readOpenKeys(anonymous)) ?? [];
-  for (const key of openKeys) {
+export async function carryOver(admin: Client, anonymous: Client, { runtime, wasOpen, say }: CarryOptions): Promise<void> {
+  // A cluster that has been mixed for a while has a root key of its own. Its open keys have ended, and must not return.
+  const hasEnded = !wasOpen && (await admin.accounts()).some(({ name }) => name === ROOT_ACCOUNT);
+  const openKeys = hasEnded ? [] : ((await readOpenKeys(anonymous)) ?? []);
+  const lastRootKey = openKeys.findLast(({ isAdded }) => !isAdded);
+  for (const key of openKeys.filter((one) => one.isAdded || one === lastRootKey)) {
+    // The last key is the one with which the gateway was started. Its secret may be newer than that of its account.
+    const isRoot = key === openKeys.at(-1);
     const accounts = await admin.accounts();
-    if (accounts.some(({ s3 }) => s3?.accessKey === key.accessKey)) continue;
+    const holder = accounts.find(({ s3 }) => s3?.accessKey === key.accessKey);
+    if (holder !== undefined && !(isRoot && holder.name === ROOT_ACCOUNT)) continue;
     const taken = new Set([ROOT_ACCOUNT, USERS_ACCOUNT, ...accounts.map(({ name }) => name)]);
-    // The last key is the one with which the gateway was started.
-    const name = key === openKeys.at(-1) ? ROOT_ACCOUNT : freeName(key, taken);
-    await new S3Keys(admin, runtime).put({ ...OPEN_RIGHTS, name }, key);
+    await new S3Keys(admin, runtime).put({ ...OPEN_RIGHTS, name: isRoot ? ROOT_ACCOUNT : freeName(key, taken) }, key);
   }
   await ensureUsersAccount(admin, runtime);
   const { unadopted } = await readSnapshot(admin, runtime);
