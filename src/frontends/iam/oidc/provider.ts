@@ -220,8 +220,10 @@ export class Provider {
     const parsed = v.safeParse(Document, await this.call(what, configUrl));
     if (!parsed.success) throw this.#unusable(`its discovery document has no valid ${v.getDotPath(parsed.issues[0])}`);
     const { output } = parsed;
-    const isExposed = [configUrl, output.jwks_uri, output.token_endpoint, output.userinfo_endpoint].some(isPlainHttp);
-    if (isExposed && this.#loaded === undefined) this.#runtime.log.warn(PLAIN_HTTP, { provider: this.config.name });
+    const exposed = [configUrl, output.jwks_uri, output.token_endpoint, output.userinfo_endpoint].find(isPlainHttp);
+    if (exposed !== undefined && configUrl.startsWith("https:"))
+      throw this.#unusable(`its discovery URL uses HTTPS, but leads to ${exposed}. Set the provider's public URL to https://`);
+    if (exposed !== undefined && this.#loaded === undefined) this.#runtime.log.warn(PLAIN_HTTP, { provider: this.config.name });
     return { discovery: { ...output, issuer: issuer ?? output.issuer }, keySet: await this.call("jwks_uri", output.jwks_uri) };
   }
 

@@ -240,6 +240,19 @@ test.each([
   expect(warnings).toEqual(Array(count).fill(expect.stringContaining("plain HTTP")));
 });
 
+test.each([
+  ["http://auth.invalid/token", /cannot be used: its discovery URL uses HTTPS, but leads to http:/],
+  ["https://auth.invalid/token", /^valid$/],
+  ["http://127.0.0.1/token", /^valid$/],
+])("a provider that is configured with HTTPS cannot switch to plain HTTP on the network: %s", async (token_endpoint, result) => {
+  using remote = new TestProvider();
+  const configUrl = `https://auth.invalid${DISCOVERY_PATH}`;
+  const { provider, check } = scene(remote, { configUrl });
+  const document = { issuer: remote.issuer, jwks_uri: "https://auth.invalid/keys", token_endpoint };
+  provider.call = async (_, url) => (url === configUrl ? document : await remote.keySet());
+  expect(await check()).toMatch(result);
+});
+
 test.each(["utf8", "utf16le"] as const)("a file of keys may be in %s with a byte order mark", async (encoding) => {
   using remote = new TestProvider();
   const keysFile = join(newDir(), "jwks.json");
