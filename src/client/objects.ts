@@ -21,7 +21,7 @@ export interface ObjectAttributes {
 }
 
 export interface ImportedOptions {
-  /** The time at which the version was written elsewhere. It becomes its write time here. Raises the store level to 2. */
+  /** The time at which the version was written elsewhere. It becomes its write time here. */
   readonly originalAtMs?: number | undefined;
   /** The version belongs to an object that a move has left out. The change depends on its mark, and replaces it. */
   readonly leftOut?: SetLeftOut | undefined;
@@ -94,13 +94,13 @@ export interface NamesOptions {
   readonly eventual?: boolean;
   /** Also ask when the entries of the directory and of its subdirectories last changed. */
   readonly times?: boolean;
-  /** Only the subdirectories, in any order. An older SuperNode ignores this. */
+  /** Only the subdirectories, in any order. */
   readonly subdirectories?: boolean;
-  /** Also ask for the stamp of each entry. An older SuperNode ignores this. */
+  /** Also ask for the stamp of each entry. */
   readonly stamps?: boolean;
-  /** Also ask for the operation that created each file with a single version. An older SuperNode ignores this. */
+  /** Also ask for the operation that created each file with a single version. */
   readonly soleOperations?: boolean;
-  /** Also ask whether each common prefix has a file that is unchanged since this time. An older SuperNode ignores this. */
+  /** Also ask whether each common prefix has a file that is unchanged since this time. */
   readonly unchangedSinceMs?: number;
   /** How long to look for a SuperNode that answers. */
   readonly reachMs?: number;

@@ -360,7 +360,7 @@ export interface NodeStore {
   copyBytes(): number;
   /** Space that deleted rows have left inside the database. New rows use it, but chunk files cannot. */
   reusableBytes(): number;
-  /** Whether the database is from a release before 0.5.0, and can return that space only if it is rewritten as a whole. */
+  /** Whether the database has an old form, and can return that space only if it is rewritten as a whole. */
   needsRewrite(): boolean;
   /**
    * Returns some of that space to the disk, which has `freeBytes` left. Unless the disk `isLow`, some stays for new rows.

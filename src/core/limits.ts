@@ -26,7 +26,7 @@ export const SEAL_BYTES_MAX = 256 * KIB;
 // ------------------------------------------------------------------------------------------------------ content
 /** Content up to this size is sent with the accept and stored with the head. Larger content is cut into chunks. */
 export const INLINE_BYTES_MAX = 64 * KIB;
-/** The same for a store with one DataNode, from store level 6 on (inline-limit.ts). */
+/** The same for a store with one DataNode (inline-limit.ts). */
 export const LARGE_INLINE_BYTES_MAX = 255 * KIB;
 /** The initial chunk size. It doubles for files that would need more than CHUNKS_MAX. Larger chunks are no faster. */
 export const CHUNK_BYTES_DEFAULT = 4 * MIB;

@@ -355,7 +355,7 @@ export interface Receipt {
   readonly diskId: string;
   readonly sizeBytes: number;
   readonly checksum: string;
-  /** The configuration number of the chunk's partition when the chunk was durable. Absent for shards, and before 0.7.0. */
+  /** The configuration number of the chunk's partition when the chunk was durable. Absent for shards. */
   readonly configuration?: number | undefined;
 }
 

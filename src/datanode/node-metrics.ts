@@ -121,7 +121,7 @@ export class NodeMetrics {
     ].join("");
   }
 
-  /** Deprecated metrics that have newer replacements. They are kept because existing dashboards use them. */
+  /** Metrics that have better replacements. The manual lists them, so dashboards may rely on them. */
   #oldMetrics(): readonly (readonly [string, string, number])[] {
     const { copyFaults, load } = this.#parts;
     return [

@@ -62,7 +62,7 @@ test.each([
   expect(seen && urlOf(seen, own)).toBe(url);
 });
 
-test("a SuperNode prefers a reachable gateway, and recommends no console, old release or silent gateway", () => {
+test("a SuperNode prefers a reachable gateway, and recommends no console, and no gateway that is silent or has no region", () => {
   let nowMs = 0;
   const ports = new GatewayPorts({ monotonicMs: () => nowMs, wallMs: () => nowMs });
   ports.note(

@@ -106,7 +106,7 @@ export const LOW_DISK_GUARD_BUGS: readonly UnitTestBug[] = [
     ["the search for a stray file ends after a page", "!isFullPage(rows, SCAN_PAGE_MAX)", "true", "stray"],
   ]),
   ...disabledGuards("src/datanode/garbage/auto-purge/candidate-scan.ts", "test/datanode/garbage/purging-work.test.ts", [
-    ["the old versions at an older release are passed over", 'this.#indexes = "missing";', "continue;", "order holds"],
+    ["the old versions at a DataNode without an index are passed over", 'this.#indexes = "missing";', "continue;", "order holds"],
   ]),
   ...disabledGuards("src/datanode/garbage/auto-purge/dropped-chunks.ts", "test/datanode/garbage/auto-purge-guards.test.ts", [
     [
@@ -117,7 +117,7 @@ export const LOW_DISK_GUARD_BUGS: readonly UnitTestBug[] = [
     ],
     ["a low disk takes chunks that are being proposed", 'put?.stage === "proposing"', "false", "unnamed"],
     ["a put from before a restart counts as dropped", "if (mayBeUnfinished())", "if (false)", "unnamed"],
-    ["a put to an older release counts as dropped", "lastNumber(head) > 1 + head.history.length", "true", "unnamed"],
+    ["a put that the list lacks counts as dropped", "lastNumber(head) > 1 + head.history.length", "true", "unnamed"],
     ["a low disk takes dropped chunks at once", "nowMs >= dueMs", "true", "unnamed"],
     ["a silent put gives way before the disk is full", "&& this.#isFull", "", "unnamed"],
   ]),

@@ -58,7 +58,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
     name: "foreign-version-replaced",
     wrong: "a commit replaces the version that another mount has written (P49)",
     edits: [
-      { file: "src/frontends/mount/commit.ts", find: "file.mayReplace(expected, reason) && ", replace: "" },
+      { file: "src/frontends/mount/commit.ts", find: " && file.mayReplace(expected, reason)", replace: "" },
       { file: "src/core/register/mutations.ts", find: "put.version.by === current.by && ", replace: "" },
     ],
     recipe: "mounts",
@@ -125,7 +125,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
     "two mounts that rename one file both copy it (P47)",
     17,
     "client/files/rename-file.ts",
-    "const claimed = steps.hasClaims ? await this.#claim(source) : source;",
+    "const claimed = await this.#claim(source);",
     "const claimed = source;",
   ),
   bug(

@@ -66,7 +66,7 @@ export class Records {
     await repairFile(ports, register);
   }
 
-  /** Both calls may be repeated, so a replica that is down, or too old to know them, is passed over. */
+  /** Both calls may be repeated, so a replica that is down or refuses is passed over. */
   async #atReplica<T>(path: Path, call: (server: ControlConnection) => Promise<T>): Promise<T> {
     const { holder, router } = this.#ports;
     let failure: unknown;

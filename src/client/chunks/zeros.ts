@@ -1,6 +1,6 @@
 /**
- * A hole in a file is stored as chunks of zeros, and a version may name the same one many times. To servers and older clients
- * they are ordinary chunks. This client recognises them, so it neither downloads them nor stores them twice for one file.
+ * A hole in a file is stored as chunks of zeros, and a version may name the same one many times. To servers,
+ * they are ordinary chunks. The client recognises them, so it neither downloads them nor stores them twice for one file.
  */
 
 import { checksumOf } from "../../core/base/checksum.ts";

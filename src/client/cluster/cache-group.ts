@@ -72,7 +72,6 @@ export class CacheGroup {
 export async function dropCachedSettings(group: CacheGroup | undefined, map: ClusterMap, peers: Peers): Promise<boolean> {
   const [node, other] = map.nodes;
   if (group === undefined || node === undefined || other !== undefined) return false;
-  // A DataNode of an older release refuses the request.
   const asking = peers.call(node.number, { number: 0 }, { uncache: { cacheGroup: group.id } }, SETTINGS_KNOWN_MS);
   const [answer, isDropped] = await Promise.all([asking.catch(ignoreFailure), group.dropEverywhere()]);
   return isDropped && answer?.uncached?.exclusive === true;

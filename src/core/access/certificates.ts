@@ -54,7 +54,7 @@ export interface ServerCertificate {
   readonly ca: string;
   /** See server-names.ts. */
   readonly server: string;
-  /** Further TLS names. A stored certificate must have none, because `certifiedNameOf` in every release expects one name. */
+  /** Further TLS names. A stored certificate must have none, because `certifiedNameOf` expects one name. */
   readonly aliases?: readonly string[];
   readonly publicKey: KeyObject;
   /** Unique in the cluster. Hex digits. */

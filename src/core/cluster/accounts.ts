@@ -34,7 +34,7 @@ export function openCluster(): QdfsError {
 export const USERS_ACCOUNT = "s3-users";
 export const USERS_ACCESS_KEY_PREFIX = "qdfs-users-";
 
-/** The access key is checked too, because a cluster from an earlier release may have an ordinary key with that name. */
+/** The access key is checked too, because an old cluster may have an ordinary key with that name. */
 export function isUsersAccount(name: string | undefined, accessKey: string | undefined): boolean {
   return name === USERS_ACCOUNT && accessKey?.startsWith(USERS_ACCESS_KEY_PREFIX) === true;
 }
@@ -122,7 +122,7 @@ export function formatInsecure(insecure: Insecure | null | undefined): readonly 
 /** The account of the root key of a secure cluster (host/provisioning/root-key.ts). */
 export const ROOT_ACCOUNT = "s3-of-up";
 
-/** The Helm chart gave its S3 key such a name up to version 0.3.0. In those clusters, that account has the root key. */
+/** In an old cluster of the Helm chart, the account with the root key has such a name. */
 export function isChartAccount(name: string): boolean {
   return /^chart-s3-[\da-f]{12}$/.test(name);
 }

@@ -29,5 +29,5 @@ export function asNewFile(version: Version): Version {
   return version.fileId || version.claim ? { ...version, fileId: undefined, claim: null } : version;
 }
 
-/** The content type of a tombstone that a move has left at the old name. Release 0.4.0 recorded no more than this. */
+/** The content type of a tombstone that a move has left at the old name. Old tombstones of moves have no more than this. */
 export const MOVED_TYPE = "qdfs/moved";

@@ -140,7 +140,7 @@ export class Holders {
 
   /**
    * Whether a holder has exactly these bytes as its shard. Undefined if the node cannot provide the shard now. The shard is
-   * fetched unless the holder's fingerprint matches. Older DataNodes send none.
+   * fetched unless the holder's fingerprint matches.
    */
   async hasBytes(node: NodeNumber, shard: ShardName, bytes: Uint8Array): Promise<boolean | undefined> {
     const { peers, runtime } = this.#parts;

@@ -206,7 +206,7 @@ export class BucketSettings {
     const periods = keep === undefined ? versioned : keptPeriods(versioned, keep, this.#passedMs(keep.endedAtMs));
     // This entry may outlive the bucket, and must not delete anything in a new bucket of the same name.
     if (isBeingDeleted(settings, this.#runtime.clock.wallMs())) return { ...NONE, periods, versioned, keep, notifications };
-    // An older program does not know `keep`, and may have turned the trash off.
+    // Old settings can have `keep` although the trash is turned off.
     const hasNoTrash = settings.hasNoTrash === true && periods.length === 0;
     return { periods, versioned, keep, rules: rulesInForce(settings), hasNoTrash, notifications };
   }

@@ -73,7 +73,7 @@ export async function admit(runtime: Runtime, supernodes: SuperNodes, admission:
   const { request, store } = admission;
   const { refused, map: known } = store.diskState;
   if (refused !== undefined) {
-    // The message is worded again, because the one that an earlier release has stored does not mention a restore.
+    // The message is worded again, because an old stored one does not mention a restore.
     const problem = lineageErrorIn(refused);
     const why = known && problem ? formatDiskRefusal(known, request.number, problem) : refused;
     if (!(known && (await isRestoredSince(runtime, supernodes, known, request, why)))) throw new QdfsError("DISK_REFUSED", why);

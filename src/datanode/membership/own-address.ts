@@ -33,7 +33,7 @@ export async function reachableHost(runtime: Runtime, own: OwnHosts, addresses: 
   const listensOn = (address: string): boolean => host === "::" || !address.includes(":");
   const known = hostOf(member);
   if (own.all().includes(known) && listensOn(known)) return known;
-  // An earlier release stored the wildcard as the address. If all DataNodes changed it at once, none could fence the others.
+  // An old map can have the wildcard as the address. If all DataNodes changed it at once, none could fence the others.
   if (member !== NO_ADDRESS && isWildcard(known) && !alone) return known;
   const { from } = await retryUntilAnswered(runtime, () => firstRoute(own, supernodes));
   if (!isLoopback(from) && listensOn(from)) return from;

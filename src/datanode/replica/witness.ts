@@ -167,7 +167,7 @@ export class Witness implements DiskWitness {
       return;
     }
     if (signed && isSignedCount(signed)) last.signed = signed;
-    last.runs ??= runs.slice(-HEARD_RUNS_MAX); // records of earlier releases lack them
+    last.runs ??= runs.slice(-HEARD_RUNS_MAX); // old records lack them
     last.commits = Math.max(last.commits, commits);
     last.refusedRuns = undefined; // the recorded incarnation still runs, so the refused one was a copy
   }

@@ -73,7 +73,6 @@ export class ClusterRest {
     return this.#resting.size > 0 ? this.#waking.for(HEARTBEAT_MS) : undefined;
   }
 
-  /** An older release never asks to rest. */
   #wantsRest({ number, state, held }: Node): boolean {
     const { heartbeat } = this.#parts.liveness(number) ?? {};
     const hasMap = heartbeat?.mapVersion === this.#parts.nodes.map().version;

@@ -1,6 +1,6 @@
 /**
  * The ports of the S3 gateways and web consoles, so that `qdfs doctor` can check their HTTPS, and `qdfs share` finds a gateway.
- * Gateways are not members of the cluster. They report their ports every minute, and those of older releases at least hourly.
+ * Gateways are not members of the cluster. They report their ports every minute.
  */
 
 import { withoutMapping } from "../../core/base/units.ts";
@@ -51,7 +51,7 @@ export class GatewayPorts {
     return aged.filter(({ ageMs }) => ageMs < REMEMBERED_MS);
   }
 
-  /** The gateway for links. Those of older releases are left out, because they report neither region nor public URL. */
+  /** The gateway for links. One that reports no region is left out. */
   endpoint(): S3Endpoint | undefined {
     return bestEndpoint(
       runningGateways(this.list()).flatMap(({ host, port, tls, publicUrl = "", region, ageMs = 0 }) =>

@@ -61,7 +61,6 @@ export interface ClusterDescription {
   readonly requestQuorum?: RequestQuorum | undefined;
   /** Present if all requests go through the gRPC service Files of one server. */
   readonly grpc?: true;
-  /** Files of 0.6.0 tells neither the quorum nor the DataNodes. */
   readonly quorum?: { readonly n: number; readonly w: number; readonly r: number; readonly name: string };
   /** The names of the DataNodes. */
   readonly nodes: readonly string[];

@@ -371,7 +371,7 @@ describe("in a secure cluster", () => {
     }
     await until(async () => (await endOf(toBoth.call("Put", { path: "/failover" }))) === "OK", "the other SuperNode serves");
 
-    // Earlier releases expect a single name in the stored certificate.
+    // `certifiedNameOf` expects a single name in the stored certificate.
     const { certificate } = JSON.parse(readFileSync(join(second.dataDir, "keys.json"), "utf8"));
     expect(new X509Certificate(certificate).subjectAltName).toBe("DNS:sn-2.qdfs.internal");
   });

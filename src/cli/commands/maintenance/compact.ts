@@ -14,9 +14,8 @@ export class CompactCommand extends QdfsCommand {
       Rewrites the database of a stopped DataNode without its free pages. DIR is a directory of \`qdfs server\`, \`qdfs up\` or
       \`qdfs datanode\`. No file or version is deleted.
 
-      A database that was created before version 0.5.0 needs this once, and \`qdfs doctor\` says when. From then on, the
-      database returns the space of deleted small files to the file system while the server runs. Older releases can still open
-      it.
+      An old database needs this once, and \`qdfs doctor\` says when. From then on, the
+      database returns the space of deleted small files to the file system while the server runs.
 
       The disk needs room for a copy of the data in the database, and the command checks that first. It is safe to interrupt.
       An encrypted directory needs the same flags or variables for its key as the server.

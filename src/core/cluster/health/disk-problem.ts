@@ -13,7 +13,7 @@ export interface DiskProblem {
   readonly directory: string;
   readonly fault: DiskFault;
   readonly error: string;
-  /** Which server was refused as an older copy. The fault is then `failed`, because older releases reject unknown faults. */
+  /** Which server was refused as an older copy. The fault is then `failed`. */
   readonly outdated?: "datanode" | "supernode" | undefined;
   /** The addresses of the DataNodes that belong there, if the machine knows them. */
   readonly addresses: readonly string[];

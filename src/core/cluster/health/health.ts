@@ -14,7 +14,7 @@ import {
 import { replicasOf } from "../map/map.ts";
 import { alarmAbout } from "./alarm.ts";
 
-/** DataNodes that do not answer, or that run an older release, are missing. */
+/** DataNodes that do not answer are missing. */
 export type HealthByNode = ReadonlyMap<NodeNumber, NodeHealth>;
 
 /** A cluster map that was corrected by observations. It is only for reports, and is never stored or sent. */

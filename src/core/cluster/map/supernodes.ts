@@ -149,5 +149,5 @@ export function isRemovedMember(map: ClusterMap, { number, diskId }: Pick<SuperN
   return number < nextMemberOf(map) && memberWith(map, diskId)?.number !== number;
 }
 
-/** How a SuperNode answers until it serves. The doctor recognizes this text, which older releases send, too. */
+/** How a SuperNode answers until it serves. The doctor recognizes this text. */
 export const STILL_STARTING = "this SuperNode is still starting, or recovering its map";

@@ -94,7 +94,7 @@ export class ClusterTime {
   /** With one or two machines, the tracked time may not go back behind `#floor`, nor step forward by more than `#leadMs`. */
   #floor = { timeMs: 0, atMs: 0 };
   #leadMs = CLOCK_OFF_MS_MAX;
-  /** Whether there was a jump that the record lacks, because version 0.4.0 has seen it. Only in the phase `resumed`. */
+  /** Whether there was a jump that the record lacks, because the disk is older than its record. Only in the phase `resumed`. */
   #hasUnrecordedJump = false;
   #record: StepRecord;
   /** The last answer of `nowMs`, minus the elapsed time. It changes when the cluster time steps. */
@@ -156,7 +156,7 @@ export class ClusterTime {
     return sets.every(({ nodes, w }) => nodes.filter((node) => this.#answered.includes(node)).length >= w);
   }
 
-  /** Whether the cluster time may have been later than `timeMs`, and have stepped back. Version 0.4.0 has recorded no steps. */
+  /** Whether the cluster time may have been later than `timeMs`, and have stepped back. Old disks have recorded no steps. */
   mayHaveBeenAfter(timeMs: number): boolean {
     const lacksHistory = (this.#steps.runs[0]?.fromMs ?? this.#record.runFromMs) === 0;
     return (lacksHistory && !this.#hasVote) || (this.#steps.setbacks.at(-1)?.toMs ?? 0) > timeMs;

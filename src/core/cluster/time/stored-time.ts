@@ -1,4 +1,4 @@
-/** What a DataNode's disk remembers of the time, in a form that version 0.4.0 can use, too (P59). Pure. */
+/** What a DataNode's disk remembers of the time (P59). Pure. */
 import * as v from "valibot";
 import type { ClockSteps } from "../../wire/generated/messages.ts";
 import { NO_STEPS, STEPS_MAX } from "./steps.ts";
@@ -6,13 +6,13 @@ import { NO_STEPS, STEPS_MAX } from "./steps.ts";
 export interface StoredTime {
   /** The tracked time of the last commit; 0: unknown. */
   readonly writtenAtMs: number;
-  /** 0: no jump is unconfirmed. HAS_JUMPS, or the size of a jump that version 0.4.0 has refused. */
+  /** 0: no jump is unconfirmed. HAS_JUMPS, or on an old disk the size of a jump that was refused. */
   readonly clockJumpMs: number;
-  /** A `StepRecord` in JSON. Version 0.4.0 neither reads nor changes it. */
+  /** A `StepRecord` in JSON. Old disks lack it. */
   readonly clockSteps?: string | undefined;
 }
 
-/** Version 0.4.0 takes this for a refused jump of 1 ms. So it expires by the tracked time, and dates versions by the clock. */
+/** The record has the unconfirmed jumps. */
 export const HAS_JUMPS = 1;
 
 export interface StepRecord {
@@ -31,7 +31,7 @@ const RecordText = v.pipe(
   v.object({ steps: v.object({ jumps: Spans, setbacks: Spans, runs: Spans }), runFromMs: Time, aheadMs: Time }),
 );
 
-/** A damaged record counts as missing. Its jumps are void if version 0.4.0 has confirmed or measured a jump since. */
+/** A damaged record counts as missing. Its jumps are void unless `clockJumpMs` is HAS_JUMPS. */
 export function recordIn({ clockJumpMs, clockSteps }: StoredTime): StepRecord {
   const parsed = v.safeParse(RecordText, clockSteps);
   if (!parsed.success) return { steps: NO_STEPS, runFromMs: 0, aheadMs: 0 };

@@ -1,7 +1,7 @@
 /**
  * Finds the oldest versions whose purge would free space on a low disk (P60). It follows the indexes of old versions
  * (trash-index.ts), and stops when it has enough for now. The heads of this disk's chunks may be anywhere, so it merges the
- * indexes of all DataNodes. Only if an index is missing, as in a release before 0.8.0, does it go through the whole disk.
+ * indexes of all DataNodes. Only if an index is missing, as while it is being built, does it go through the whole disk.
  */
 
 import { inParallel } from "../../../core/base/concurrency/parallel.ts";

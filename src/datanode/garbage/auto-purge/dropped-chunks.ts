@@ -1,7 +1,7 @@
 /**
  * On a low disk, collects chunks that no version names and that nobody has released, without waiting for the orphan age (P60).
  * They are left when a coordinator restarts, for example. The chunks of a put that is under way look the same, and must stay.
- * A put counts as failed when its writer has long been silent. Older clients send no keep-alives, so such remains are collected
+ * A put counts as failed when its writer has long been silent. It may only be paused, so such remains are collected
  * only if writes would fail otherwise.
  */
 
@@ -43,7 +43,7 @@ function originOf(head: Head, put: RecentPut | undefined, mayBeUnfinished: () =>
   if (put?.stage === "proposing") return "proposed-put";
   if (put !== undefined) return put.stage === "finished" ? "dropped-version" : "unfinished-put";
   if (mayBeUnfinished()) return "unfinished-put";
-  // An older release does not keep that list up to date. So the head must also show that it has dropped a version.
+  // An old store's list may be incomplete. So the head must also show that it has dropped a version.
   return lastNumber(head) > 1 + head.history.length ? "dropped-version" : "unfinished-put";
 }
 

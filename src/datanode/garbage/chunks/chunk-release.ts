@@ -88,7 +88,7 @@ export class ChunkRelease {
     }
   }
 
-  /** Tells the stores of these versions' chunks to watch them for the orphan age. Servers before 0.8.0 ignore that. */
+  /** Tells the stores of these versions' chunks to watch them for the orphan age. */
   announceExpired(register: Path, versions: readonly Version[]): void {
     for (const { node, uploads } of this.#uploadsByStore(register, versions))
       this.#send(node, { path: register, uploads: [], afterMs: 0, suspects: uploads }, 0);

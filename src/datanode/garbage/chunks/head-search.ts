@@ -15,7 +15,7 @@ import type { Scan, Scanned } from "../../../core/wire/generated/messages.ts";
 import { requireUndamaged } from "../../health/database-damage.ts";
 import type { ChunkCollectorParts } from "./chunk-collector.ts";
 
-/** A position in the log begins with this. It sorts before every path, so an older release would begin again at the start. */
+/** A position in the log begins with this. No path does. */
 const POSITION = "#";
 const ANSWER = { msMax: CONTROL_CALL_MS / 10, pathsMax: 256 };
 

@@ -71,7 +71,7 @@ export class OwnerSearch {
     }
   }
 
-  /** The files at a DataNode that may name one of the uploads. A release before 0.8.0 lists all its files. */
+  /** The files at a DataNode that may name one of the uploads. */
   async *#pathsAt(node: NodeNumber, map: ClusterMap, naming: readonly string[]): AsyncGenerator<Path, undefined> {
     const of = map.partitions.flatMap((one, partition) => (isReplica(one, node) ? [{ partition, number: one.number }] : []));
     let after = "";

@@ -14,7 +14,7 @@ export class UnfinishedPuts {
   /** When each upload ID was last heard of (monotonic). */
   readonly #heardAtMs: Map<string, number>;
 
-  /** `stored` is undefined if an older release has stored the chunks. A put is given up after `abandonedMs` of silence. */
+  /** `stored` is undefined for the chunks of an old store. A put is given up after `abandonedMs` of silence. */
   constructor(clock: Clock, stored: string | undefined, abandonedMs: () => number) {
     this.#clock = clock;
     this.#abandonedMs = abandonedMs;

@@ -130,7 +130,7 @@ export class UnreleasedRows {
 
 /**
  * Tells whether the head names a row's bytes under an upload ID that differs in one character. IDs are random, so one of the two
- * is damaged. No checksum shows that in a head that an older release has stored.
+ * is damaged. An old head has no checksum that would show that.
  */
 function misspelledIn(head: Head): (row: ChunkRow) => boolean {
   const extents = versionsOf(head).flatMap((version) => version.extents);

@@ -1,7 +1,7 @@
 /**
  * Keeps a bucket without a trash free of old versions and tombstones. Coordinators keep no versions in such a bucket, so usually
  * only tombstones are left to erase. A sweep finds the rest: what the bucket had before, and what a coordinator has kept because
- * it did not know the settings, or has an older version of qdfs. Whatever fails here, or does not fit into the queue, is
+ * it did not know the settings. Whatever fails here, or does not fit into the queue, is
  * found by the next round of lifecycle-collector.ts.
  */
 import type { NodeNumber, Path } from "../../../core/base/ids.ts";

@@ -92,7 +92,7 @@ async function countHeld(entries: AsyncIterable<NodeEntry>, stopped: () => boole
   }
 }
 
-/** Uses a purge, because a removal that bypasses the trash would raise the store level, and miss files that the run removed. */
+/** Uses a purge, because a removal that bypasses the trash would miss files that the run removed. */
 async function emptyTrash(client: Client, directory: Path): Promise<string> {
   try {
     const { skipped, absent, causes, failures, movingPartitions } = await client.purge(directory, {
