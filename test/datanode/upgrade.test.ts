@@ -59,6 +59,19 @@ test("the first leader of a level raises the map without the others, and a runni
   expect(await put(await cluster.client("new"), "/a", "third")).toBe("done");
 });
 
+test("a client that is stopped while its change is under way says that the outcome is unknown", async () => {
+  start();
+  const old = await cluster.client("old", 60_000);
+  await put(old, "/a", "first");
+  for (const node of [1, 2, 3]) cluster.network.link(`dn-${node}:1`, "old").cut = true; // the answers are lost
+  const outcome = old.put("/a", Buffer.from("second"), { timeoutMs: 60_000 }).catch((error) => error);
+  cluster.runtime.advance(100);
+  upgrade("supernode", 1, 2, 3);
+  const { code, message } = await cluster.until(outcome);
+  expect([code, message]).toEqual(["OUTCOME_UNKNOWN", expect.stringContaining("refuses this older program")]);
+  expect(await read(await cluster.client("new"), "/a")).toBe("second");
+});
+
 test("what old servers have acknowledged after the level rose is kept, even if one of them is lost", async () => {
   start(5);
   const old = await cluster.client("old");

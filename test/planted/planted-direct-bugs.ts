@@ -8,21 +8,13 @@ const writers = editIn("datanode/stripes/writer-stripes");
 const steps = editIn("datanode/stripes/stripe-steps");
 
 const recipe = "direct-shards";
-const ALL_VOUCH = 'if (!answers.every((answer) => answer === "held"))';
 const HAS_ROWS = "if (store.rowsOfChunk(chunk, 1).length > 0) {";
 
 export const DIRECT_BUGS: readonly PlantedBug[] = [
   {
     name: "writer-stripe-recorded-unvouched",
     wrong: "a replica believes the writer that the holders have their shards (P57)",
-    edits: [writers("await this.#parts.holders.vouchAll(chunk, stripe, stripe.holders);", 'stripe.holders.map(() => "held");')],
-    recipe,
-    seed: 56_000_001,
-  },
-  {
-    name: "recorded-with-k-vouches",
-    wrong: "a writer's stripe is recorded when k holders have vouched (P57)",
-    edits: [writers(ALL_VOUCH, 'if (answers.filter((answer) => answer === "held").length < stripe.k)')],
+    edits: [writers("await this.#requireRightParity(chunk, stripe);", "")],
     recipe,
     seed: 56_000_001,
   },
@@ -41,13 +33,6 @@ export const DIRECT_BUGS: readonly PlantedBug[] = [
     edits: [writers(HAS_ROWS, "if (store.rowsOfChunk(chunk, 1).length > 0 && chunks.hasCopy(chunk)) {")],
     recipe,
     seed: 56_000_000,
-  },
-  {
-    name: "parity-never-checked",
-    wrong: "a writer's stripe counts as checked whatever its parity is (P58)",
-    edits: [writers("&& stored.every(Boolean)", "&& stored.slice(0, stripe.k).every(Boolean)")],
-    recipe,
-    seed: 56_000_023,
   },
   {
     name: "two-stripes-stay",
@@ -71,13 +56,6 @@ export const DIRECT_BUGS: readonly PlantedBug[] = [
     seed: 50_006,
   },
   {
-    name: "writer-marks-its-parity-checked",
-    wrong: "a replica keeps the marks that a writer has put on its stripe (P68)",
-    edits: [writers(": { unchecked: true });", ": { unchecked: true, parityChecked: given.parityChecked ?? false });")],
-    recipe,
-    seed: 56_000_009,
-  },
-  {
     name: "stripe-never-scrubbed",
     wrong: "the scrub passes over a stripe of which only the fingerprints were checked (P68)",
     edits: [editIn("datanode/repair/scrub")("if (isOurs) this.#stripeBytes +=", "if (!isOurs) this.#stripeBytes +=")],
@@ -90,6 +68,20 @@ const test = "test/datanode/stripes/direct-shards.test.ts";
 const FINGERPRINTS_TEST = "test/datanode/stripes/checked-parity.test.ts";
 
 export const DIRECT_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
+  {
+    name: "writer-marks-its-parity-checked",
+    wrong: "a replica keeps the marks that a writer has put on its stripe (P68)",
+    edits: [writers("withMarks(given, { parityChecked: true });", "{ ...given, parityChecked: true };")],
+    test: "test/datanode/stripes/checked-parity.test.ts",
+    testName: "marks that a writer",
+  },
+  {
+    name: "parity-never-checked",
+    wrong: "a writer's stripe counts as checked whatever its parity is (P58)",
+    edits: [writers("&& stored.every(Boolean)", "&& stored.slice(0, stripe.k).every(Boolean)")],
+    test: "test/datanode/stripes/direct-shards.test.ts",
+    testName: "after the lie wrong-parity",
+  },
   {
     name: "shard-stored-without-a-ticket",
     wrong: "a holder takes a writer's shard under any name (P57)",

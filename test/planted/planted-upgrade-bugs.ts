@@ -41,6 +41,14 @@ export const UPGRADE_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     ],
     ["an old DataNode that runs is declared dead (P45)", "if (words !== undefined) throw", "if (false) throw", "merely old"],
   ]),
+  ...disabledGuards("src/client/files/mutate.ts", CLUSTER_TEST, [
+    [
+      "a change that was sent counts as refused (P45)",
+      "this.#attempts.nothingDone || isPreparatory) return asking",
+      "true) return asking",
+      "under way",
+    ],
+  ]),
   ...disabledGuards("src/datanode/membership/adopted-map.ts", CLUSTER_TEST, [
     [
       "a DataNode adopts a map of a lower level (P45)",

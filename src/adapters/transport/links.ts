@@ -35,7 +35,7 @@ export interface Link {
 }
 
 /**
- * The server at `address`, which may be either of its ports. Undefined: an older server, which only speaks gRPC.
+ * The server at `address`, which may be either of its ports. Undefined if what listens there does not speak HTTP/1.
  * @throws QdfsError ACCESS_DENIED: the cluster is secure and there are no credentials, or the reverse; or like fetch
  */
 export async function findLink(address: string, signal: AbortSignal, credentials?: Credentials): Promise<Link | undefined> {

@@ -29,9 +29,9 @@ export interface HttpPort {
   readonly isPlain: boolean;
   /** The name that the server claims its certificate has. Undefined if the server has no TLS. */
   readonly server?: string | undefined;
-  /** Present if the gRPC port was asked: the CA certificates that it claims, in PEM. Servers before 0.7.0 send none. */
+  /** Present if the gRPC port was asked: the CA certificates that it claims, in PEM. */
   readonly cas?: readonly string[];
-  /** Present if the gRPC port was asked: the ID of its cluster, or NO_CLUSTER. Servers before 0.8.0 send none. */
+  /** Present if the gRPC port was asked: the ID of its cluster, or NO_CLUSTER. */
   readonly clusterId?: string | undefined;
   /** Set if the answer was 415, with which a gRPC server refuses other requests that a proxy passes on. */
   readonly isGrpcProxy?: boolean;
@@ -39,7 +39,7 @@ export interface HttpPort {
 
 /**
  * The HTTP port of the server at `address`, which may be either of its ports. Asks in plain text. The start of the answer shows
- * what listens there. Undefined: an older server, which only speaks gRPC. Rejects like fetch.
+ * what listens there. Undefined if it does not speak HTTP/1, like a proxy for gRPC. Rejects like fetch.
  */
 export async function findHttpPort(address: string, signal: AbortSignal): Promise<HttpPort | undefined> {
   const answer = await answerTo(`HEAD / HTTP/1.1\r\nhost: ${address}\r\nconnection: close\r\n\r\n`, address, signal);

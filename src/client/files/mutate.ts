@@ -286,8 +286,8 @@ class Mutating {
 
   /** Sends an attempt to the best replica that has none in progress, if there is one. Returns how long to wait for an event. */
   async #send(): Promise<number> {
-    const { holder, peers, router } = this.#ports;
-    const configuration = await holder.configurationOf(this.#mutation.path);
+    const { peers, router } = this.#ports;
+    const configuration = await this.#newestConfiguration();
     this.#configuration = configuration;
     const tries = (node: NodeNumber) => this.#tries.get(node) ?? 0;
     let chosen: NodeNumber | undefined;
@@ -389,7 +389,7 @@ class Mutating {
     const { holder, router, runtime } = this.#ports;
     if (code === "CONFIGURATION_STALE") await holder.refresh(nodeOf(holder.map, node).grpc);
     else if (code === "NODE_UNREACHABLE" || code === "NODE_SILENT") void holder.refresh();
-    const configuration = await holder.configurationOf(this.#mutation.path);
+    const configuration = await this.#newestConfiguration();
     const replicas = router.writeOrder(replicasOf(configuration));
     if (this.#attempts.nothingDone && replicas.every((replica) => this.#expectingNoRoom.has(replica)))
       throw this.#ended(code, "there is no room");
@@ -426,6 +426,16 @@ class Mutating {
       `cannot tell whether ${path} was changed: ${why} (${causes.join("; ")}). Check with "${shellCommand`qdfs stat ${typedName(path)}`}": it was changed if a version was created by operation ${id}`,
       { attempts: this.#attempts.sent, causes },
     );
+  }
+
+  /** An upgrade or a revocation can shut this client out between two attempts, when the first may have had an effect. */
+  #newestConfiguration(): Promise<Configuration> {
+    const { path, isPreparatory } = this.#mutation;
+    const asking = this.#ports.holder.configurationOf(path);
+    if (this.#attempts.nothingDone || isPreparatory) return asking;
+    return asking.catch((error: unknown) => {
+      throw error instanceof QdfsError ? this.#unknown(error.message) : error;
+    });
   }
 
   #tally(): Tally {

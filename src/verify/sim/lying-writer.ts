@@ -26,17 +26,12 @@ export const LIES = [
 ] as const;
 export type Lie = (typeof LIES)[number];
 
-/** With these lies, the chunk is lost if a data shard is lost before the check. */
-export const SPOILING_LIES: readonly Lie[] = ["wrong-parity", "claims-checked", "short-shard"];
-
 export const LIARS_FILE = "/liar";
 
 export interface LyingWriterPorts {
   readonly random: Random;
   readonly bulk: BulkClient;
   readonly sessions: SessionDialer;
-  /** The writer asks for the check of its parity before the acknowledgement (P68), which released clients do not. */
-  readonly isFingerprinted?: boolean;
 }
 
 export interface WrittenStripe {
@@ -134,7 +129,6 @@ export class LyingWriter {
       path: LIARS_FILE,
       stripe,
       ticket,
-      shardsMatchChunk: this.#ports.isFingerprinted ?? false,
     };
     return outcomeOf(session.call(configurationOf(this.#map, this.#partition).number, { record }, CONTROL_CALL_MS));
   }

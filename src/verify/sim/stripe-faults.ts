@@ -5,7 +5,7 @@ import type { Code } from "../../core/cluster/capacity/storage.ts";
 import { chunkOfShard } from "../../core/wire/stripe.ts";
 import type { SimCluster } from "./cluster.ts";
 import type { Disk } from "./disk.ts";
-import { LIES, LyingWriter, SPOILING_LIES } from "./lying-writer.ts";
+import { LIES, LyingWriter } from "./lying-writer.ts";
 import type { Heal, Inject } from "./network-faults.ts";
 import { type Plan, type PlannedFault, pick } from "./plan.ts";
 import type { ProcessFaults } from "./process-faults.ts";
@@ -96,17 +96,12 @@ export class StripeFaults {
     );
   }
 
-  /**
-   * A faulty client writes one chunk. In a run that may lose shards, it tells no lie that would then lose the chunk, unless the
-   * replicas must refuse it at once (P68).
-   */
-  #lie({ index, choices: [which, how] }: PlannedFault): undefined {
-    const { cluster, plan, trace } = this.#parts;
+  /** A faulty client writes one chunk. */
+  #lie({ index, choices: [which] }: PlannedFault): undefined {
+    const { cluster, trace } = this.#parts;
     if (!cluster.map.storage) return;
-    const losesShards = plan.faults.some(({ kind }) => kind === "shard-loss" || kind === "dead");
-    const isFingerprinted = how < 0.7;
-    const lie = pick(losesShards && !isFingerprinted ? LIES.filter((one) => !SPOILING_LIES.includes(one)) : LIES, which);
-    const writer = new LyingWriter({ ...cluster.startRawClient(`liar-${index}`), isFingerprinted }, cluster.map);
+    const lie = pick(LIES, which);
+    const writer = new LyingWriter(cluster.startRawClient(`liar-${index}`), cluster.map);
     trace.event(`a client writes chunk ${writer.chunk} with the lie ${lie}`);
     void writer.tell(lie);
   }

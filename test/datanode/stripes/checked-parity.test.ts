@@ -26,7 +26,7 @@ async function start() {
   client = await cluster.client("writer");
 }
 
-const liar = (isFingerprinted = true) => new LyingWriter({ ...cluster.rawClient("liar"), isFingerprinted }, cluster.map);
+const liar = () => new LyingWriter(cluster.rawClient("liar"), cluster.map);
 const names = () => cluster.map.nodes.flatMap(({ number }) => cluster.disk(number).files.names());
 const copies = () => names().filter((name) => !isShardName(name)).length;
 const stripes = () => cluster.map.nodes.flatMap(({ number }) => cluster.disk(number).store.stripesAfter("", 99));
@@ -134,6 +134,14 @@ test.each(["wrong-parity", "claims-checked", "short-shard", "withheld-shard"])(
     expect(stripes()).toEqual([]);
   },
 );
+
+test("a replica drops the marks that a writer has put on its stripe", async () => {
+  await start();
+  const writer = liar();
+  const written = writer.encode();
+  await cluster.until(writer.write({ ...written, stripe: { ...written.stripe, chunkDigest: written.stripe.digest } }));
+  expect(stripes().map(({ stripe }) => stripe.chunkDigest ?? "")).toEqual(thrice(""));
+});
 
 test("a holder that has restarted since it got its shard reads it for the fingerprint", async () => {
   await start();

@@ -1,5 +1,6 @@
 /** Writing shards directly (P57, P58), in a simulated cluster without random faults. */
-import { afterEach, beforeAll, expect, spyOn, test } from "bun:test";
+
+import { afterAll, afterEach, beforeAll, expect, spyOn, test } from "bun:test";
 import { ChunkStores } from "../../../src/client/chunks/chunk-stores.ts";
 import type { Client } from "../../../src/client/client.ts";
 import { sha256, warmUpChecksums } from "../../../src/core/base/checksum.ts";
@@ -10,8 +11,9 @@ import { encodeStripe } from "../../../src/core/erasure/encode-stripe.ts";
 import { LeaveStep } from "../../../src/core/wire/generated/messages.ts";
 import { isShardName, shardName } from "../../../src/core/wire/stripe.ts";
 import { Holders } from "../../../src/datanode/chunks/shard-holders.ts";
+import { StripeRecords } from "../../../src/datanode/chunks/stripe-records.ts";
 import { nextStep } from "../../../src/datanode/stripes/next-step.ts";
-import { WriterStripes } from "../../../src/datanode/stripes/writer-stripes.ts";
+import { WriterStripes, withMarks } from "../../../src/datanode/stripes/writer-stripes.ts";
 import { notAsWished } from "../../../src/verify/sim/invariants/stored-stripes.ts";
 import { LyingWriter, withWrongParity } from "../../../src/verify/sim/lying-writer.ts";
 import { collect } from "../../client/fakes.ts";
@@ -25,6 +27,27 @@ let cluster: MemoryCluster;
 let client: Client;
 beforeAll(() => warmUpChecksums(8));
 afterEach(() => expect(cluster.fatal).toEqual([]));
+
+// Stores of earlier releases have stripes whose parity nobody has checked (P58). Here, every stripe is recorded like that.
+const { parityFingerprints } = Holders.prototype;
+const { write } = StripeRecords.prototype;
+let spies = [];
+beforeAll(() => {
+  spies = [
+    spyOn(Holders.prototype, "parityFingerprints").mockImplementation(async function (...asked) {
+      const answers = await parityFingerprints.apply(this, asked);
+      return answers?.map((answer) => ({ ...answer, fingerprint: "0".repeat(answer.fingerprint.length) }));
+    }),
+    spyOn(StripeRecords.prototype, "write").mockImplementation(function (attempt, writes) {
+      const isOfWriter = writes.chunks !== undefined && writes.stripes?.[0]?.stripe.parityChecked;
+      const unchecked = (row) => ({ ...row, stripe: withMarks(row.stripe, { unchecked: true }) });
+      return write.call(this, attempt, isOfWriter ? { ...writes, stripes: writes.stripes.map(unchecked) } : writes);
+    }),
+  ];
+});
+afterAll(() => {
+  for (const spy of spies) spy.mockRestore();
+});
 
 async function start(nodes = 3, storage = { ...CODE, directShards: true }) {
   cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes });
@@ -217,6 +240,7 @@ test("a replica that is joining the partition records no stripe", async () => {
   await start();
   const writer = liar();
   const written = writer.encode();
+  const vouched = { fingerprint: "0".repeat(32), sizeBytes: written.shards[0].length };
   const recordWith = (...sets) => {
     const configuration = { number: 2, sets: sets.map((nodes) => ({ nodes, w: 2, r: 2 })) };
     const writers = new WriterStripes({
@@ -225,7 +249,8 @@ test("a replica that is joining the partition records no stripe", async () => {
       store: { rowsOfChunk: () => [] },
       alarms: { requireRoom: () => {} },
       chunks: { expect: async () => {}, bad: new Set() },
-      holders: { wantedFor: () => written.stripe.holders, vouchAll: async () => ["held", "held", "held"] },
+      holders: { wantedFor: () => written.stripe.holders, parityFingerprints: async () => Array(3).fill(vouched) },
+      parityKeys: { keyFor: async () => "" },
       stripeRecords: { attempt: (_, work) => work({}), write: async () => true },
     });
     return writers.record({ chunk: writer.chunk, path: "/liar", ...written }).then(() => "done", String);

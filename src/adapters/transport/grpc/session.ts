@@ -1,5 +1,5 @@
 /**
- * The client side of sessions over gRPC. It is needed for older servers, and on Node.js (http/web-socket-session.ts). Each
+ * The client side of sessions over gRPC. It is needed on Node.js (http/web-socket-session.ts). Each
  * attempt has its own channel, so that it never waits for the backoff of grpc-js.
  */
 import type { ServiceError } from "@grpc/grpc-js";
@@ -11,7 +11,7 @@ import { errorFromStatus, reasonOf } from "./status.ts";
 
 export const SESSION_PATH = "/qdfs.v1.DataNode/Session";
 
-/** Opens a session over gRPC. `link` is undefined for an older server, which speaks only gRPC. */
+/** Opens a session over gRPC. */
 export function dialGrpc(address: string, events: WireEvents, link?: Link): Wire {
   const client = clientOf(address, link);
   const stream = client.makeBidiStreamRequest(SESSION_PATH, passThrough, passThrough, metadataOf(address, link), {});

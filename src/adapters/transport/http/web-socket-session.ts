@@ -1,6 +1,6 @@
 /**
  * Sessions over WebSocket, between our own processes. A batch is one binary message. If the server refuses the session, it
- * says why in a text message. Other programs and older servers use gRPC (grpc/session.ts).
+ * says why in a text message. Node.js uses gRPC (grpc/session.ts).
  */
 import { detailsOf } from "../../../core/base/error-details.ts";
 import { isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
@@ -74,15 +74,17 @@ async function open(link: Link, events: WireEvents, runtime: Runtime, signal: Ab
 }
 
 /**
- * Connects to the server at `address`. Uses gRPC if the server is older, and on Node.js: version 20 has no WebSocket, and later
+ * Connects to the server at `address`. Uses gRPC on Node.js: version 20 has no WebSocket, and later
  * ones have none that accepts a CA.
  */
 async function connect(address: string, events: WireEvents, signal: AbortSignal, options: Options): Promise<Wire> {
-  let link: Link | undefined;
+  let link: Link;
   try {
-    link = await findLink(address, signal, options.credentials);
+    const found = await findLink(address, signal, options.credentials);
+    if (found === undefined) throw new QdfsError("NODE_UNREACHABLE", "it does not speak HTTP", { address });
+    link = found;
     const hasWebSocket = typeof WebSocket !== "undefined" && (typeof Bun !== "undefined" || !hasHeaders(link));
-    if (link !== undefined && hasWebSocket) return await open(link, events, options.runtime, signal);
+    if (hasWebSocket) return await open(link, events, options.runtime, signal);
   } catch (error) {
     // Another user has taken the port of a stopped DataNode, so the other replicas must serve.
     if (detailsOf(error, "ACCESS_DENIED").isOtherUser) throw new QdfsError("NODE_UNREACHABLE", messageOf(error), { address });

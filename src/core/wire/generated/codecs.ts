@@ -1527,7 +1527,7 @@ function writeKnownDigest(w: DirectWriter, m: Message): void {
   if (m.fingerprint != null) w.uint32(26).string(m.fingerprint);
 }
 function readRecordStripe(r: StrictReader, outer: number): Message {
-  const m: Message = { chunk: "", path: "", stripe: null, ticket: "", shardsMatchChunk: false };
+  const m: Message = { chunk: "", path: "", stripe: null, ticket: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -1535,7 +1535,6 @@ function readRecordStripe(r: StrictReader, outer: number): Message {
       case 18: m.path = r.string(); break;
       case 26: m.stripe = m.stripe == null && !r.merges ? readStripe(r, r.enter()) : r.merged(tag, m.stripe, readStripe); break;
       case 34: m.ticket = r.string(); break;
-      case 40: m.shardsMatchChunk = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -1548,7 +1547,6 @@ function writeRecordStripe(w: DirectWriter, m: Message): void {
   if (m.path != null) w.uint32(18).string(m.path);
   { w.uint32(26).fork(); writeStripe(w, m.stripe); w.ldelim(); }
   if (m.ticket != null) w.uint32(34).string(m.ticket);
-  if (m.shardsMatchChunk != null) w.uint32(40).bool(m.shardsMatchChunk);
 }
 function readAskParityKey(r: StrictReader, outer: number): Message {
   const m: Message = {  };

@@ -122,7 +122,7 @@ test("a server that drains answers the call in progress, and no more", async () 
   expect(await codeFrom(echo("again"))).toBe("CLUSTER_UNREACHABLE");
 });
 
-test("an older server is called over HTTP, and is not asked for a socket all the time", async () => {
+test("a server that refuses the socket is called over HTTP, and is not asked for a socket all the time", async () => {
   let refusals = 0;
   const fetch = ({ url }: Request) => {
     if (url.endsWith(POLL_TARGET)) refusals += 1;
