@@ -9,9 +9,10 @@ import { fileIdOf } from "../../core/register/file-id.ts";
 import type { Node } from "./node.ts";
 import type { FileType, Owner, Stat, Time } from "./types.ts";
 import { VERSIONS_NAME } from "./versions-view.ts";
+import { FILE_MODE } from "./view.ts";
 
 /** Default modes for versions that were stored without one. */
-const MODES: Readonly<Record<FileType, number>> = { file: 0o644, directory: 0o755, link: 0o777 };
+const MODES: Readonly<Record<FileType, number>> = { file: FILE_MODE, directory: 0o755, link: 0o777 };
 
 /**
  * Prefix of the file ID of a marker that a mount added to an existing directory. Such a directory keeps the inode number derived

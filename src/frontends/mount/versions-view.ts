@@ -2,6 +2,7 @@
  * Exposes old versions as files. `DIR/.versions` has a directory for each file of DIR, deleted or not, with one file per version.
  */
 
+import { NO_PERMISSIONS } from "../../client/check-options.ts";
 import type { Client } from "../../client/client.ts";
 import type { VersionsOptions } from "../../client/types.ts";
 import { codeOf } from "../../core/base/errors.ts";
@@ -9,7 +10,7 @@ import type { Path } from "../../core/base/ids.ts";
 import { joinPath } from "../../core/base/path.ts";
 import { Kind, type Version } from "../../core/wire/generated/messages.ts";
 import type { Catalogue } from "./catalogue.ts";
-import { type FindOptions, type FoundEntry, inlineOf, type NamesPage, type Place, typeOf, type View } from "./view.ts";
+import { FILE_MODE, type FindOptions, type FoundEntry, inlineOf, type NamesPage, type Place, typeOf, type View } from "./view.ts";
 
 /** The hidden directory of versions. It is never listed, so tree walks skip it. A real entry with this name hides it. */
 export const VERSIONS_NAME = ".versions";
@@ -17,7 +18,7 @@ export const VERSIONS_NAME = ".versions";
 /** How many recent versions to check for a readable one. Consecutive delete markers are rare, so a few suffice. */
 const NEWEST_VERSIONS = 8;
 
-/** The entries of a `.versions`. They have the mode and owner of the directory that it is in. */
+/** The entries of a `.versions`. The kernel lets only those into one of them who may read its file. */
 export class VersionsView implements View {
   readonly isWritable = false;
   readonly #client: Client;
@@ -30,8 +31,10 @@ export class VersionsView implements View {
 
   async find(place: Place, name: string): Promise<FoundEntry | undefined> {
     const file = joinPath(directoryOf(place), name);
-    if (!(await versionsOf(this.#client, file, { limit: NEWEST_VERSIONS })).some(isReadable)) return undefined;
-    return { type: "directory", version: place.stored, view: new FileVersionsView(this.#client) };
+    const recent = await versionsOf(this.#client, file, { limit: NEWEST_VERSIONS });
+    const newest = recent.find(isReadable);
+    if (newest === undefined) return undefined;
+    return { type: "directory", version: markerFor(newest, newest === recent[0]), view: new FileVersionsView(this.#client) };
   }
 
   async list(place: Place, after: string, limit: number): Promise<NamesPage> {
@@ -64,6 +67,15 @@ class FileVersionsView implements View {
       next: versions.length < limit ? undefined : String(versions.at(-1)?.version),
     };
   }
+}
+
+/**
+ * The attributes of `.versions/NAME`, whose owner is that of the file. Whoever has deleted a file, or moved it elsewhere, expects
+ * that its readers no longer get it.
+ */
+function markerFor(newest: Version, isCurrent: boolean): Version {
+  const reading = (newest.mode || FILE_MODE) & (isCurrent ? 0o444 : 0o400);
+  return { ...newest, mode: reading | (reading >> 2) || NO_PERMISSIONS, metadata: {}, headers: {} };
 }
 
 /** `/a/.versions` → `/a/` */

@@ -9,6 +9,9 @@ import { isSealed } from "../../core/register/sealed.ts";
 import { Kind, type Version } from "../../core/wire/generated/messages.ts";
 import type { FileType } from "./types.ts";
 
+/** The mode of a file that was stored without one. */
+export const FILE_MODE = 0o644;
+
 /** The result of looking up a name. */
 export interface FoundEntry {
   readonly type: FileType;

@@ -329,6 +329,25 @@ describe("the past", () => {
       expect(await errnoOf(a.stat(`.versions/${name}`))).toBe("ENOENT");
   });
 
+  it(".versions/NAME admits only the readers of the file, and only its owner once it is deleted", async ({ a, wait }) => {
+    const modeNow = async () => {
+      await wait(FRESH_MS);
+      return (await a.stat(".versions/f")).mode & 0o7777;
+    };
+    for (const content of ["one", "two"]) await a.writeFile("f", content);
+    for (const [mode, expected] of [
+      [0o644, 0o555],
+      [0o640, 0o550],
+      [0o600, 0o500],
+      [0o664, 0o555],
+    ]) {
+      await a.setAttributes("f", { mode });
+      expect(await modeNow()).toBe(expected);
+    }
+    await a.unlink("f");
+    expect(await modeNow()).toBe(0o500);
+  });
+
   it(".versions is read-only, in no listing, and gives way to a real one", async ({ a, mount, client, root, wait }) => {
     await a.writeFile("f", "x");
     await a.stat(".versions");
