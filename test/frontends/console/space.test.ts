@@ -225,3 +225,23 @@ test("an interrupted upload stores nothing", async () => {
   await once(socket.end(`PUT /api/content?path=/plain/cut HTTP/1.1\r\n${headers}\r\n\r\nabc`), "close");
   expect((await root.call("PUT content", { path: "/plain/cut" }, "whole")).json.version).toBe(1);
 });
+
+test("emptying the trash also deletes a file under its old names, as far as the caller may", async () => {
+  const { client } = served.s3;
+  const guest = await served.signIn("guest");
+  const statusOf = async (path: string) => (await root.call("GET content", { path, version: "1" })).status;
+  const purgeAfter = async (visitor: Visitor, first: string, ...later: string[]) => {
+    await put(first);
+    for (const [at, to] of later.entries()) await client.move(later[at - 1] ?? first, to);
+    const path = later.at(-1);
+    const { version } = await client.remove(path);
+    return (await visitor.call("POST purge-files", {}, [{ path, version: version - 1 }])).json[0].failure;
+  };
+  await put("/plain/other").then(() => client.move("/plain/other", "/plain/alive"));
+  expect(await purgeAfter(root, "/plain/first", "/team/second", "/plain/third")).toBeUndefined();
+  expect(await purgeAfter(guest, "/team/shared/there", "/team/shared/away", "/team/shared/there")).toBeUndefined();
+  expect(await purgeAfter(guest, "/team/hr/given", "/team/shared/given")).toContain("stays under a former name");
+  const gone = ["/plain/first", "/team/second", "/plain/third", "/team/shared/there", "/team/shared/away", "/team/shared/given"];
+  expect(await Promise.all(gone.map(statusOf))).toEqual(gone.map(() => 404));
+  expect([await statusOf("/plain/other"), await statusOf("/team/hr/given")]).toEqual([200, 200]);
+});

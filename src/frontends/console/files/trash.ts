@@ -1,7 +1,8 @@
 /** The web console's API calls that list and empty the trash. */
 
+import type { FileVersion } from "../../../client/types.ts";
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
-import { QdfsError } from "../../../core/base/errors.ts";
+import { codeOf, QdfsError } from "../../../core/base/errors.ts";
 import { ifFound } from "../../../core/base/if-found.ts";
 import { formatMany } from "../../../core/base/units.ts";
 import { isLocked } from "../../../core/cluster/retention/locks.ts";
@@ -9,14 +10,16 @@ import { ownKeepMs } from "../../../core/cluster/retention/mirror-keep.ts";
 import { isKept } from "../../../core/cluster/retention/versioning.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
 import { moveOf } from "../../../core/wire/rename-record.ts";
+import { bucketOf } from "../../buckets/bucket-name.ts";
 import { areSettingsHidden, protectWindow, WRITE_RULES } from "../../buckets/object-writes.ts";
 import { keptVersions, storedId, storedVersions } from "../../buckets/versions.ts";
 import type { TrashEntry, TrashPage } from "../models/file-model.ts";
-import type { UncheckedRequest } from "../requests/call.ts";
+import type { ConsoleRequest, UncheckedRequest } from "../requests/call.ts";
 import { settingsOf } from "../requests/deletion-rules.ts";
 import { isVisibleInTrash } from "../requests/hidden-versions.ts";
 import { onObject } from "../requests/needs.ts";
 import type { Page } from "./files.ts";
+import { type OldName, OldNames } from "./old-names.ts";
 import { trashEntry } from "./trash-entry.ts";
 import { type DeletedEntry, TrashListing, timeCursor } from "./trash-listing.ts";
 
@@ -40,9 +43,11 @@ export async function trash(request: UncheckedRequest, path: string, { after, li
   return { entries, next: last === undefined ? "" : isByTime ? timeCursor(last) : last.path, incomplete: listing.incomplete };
 }
 
+const oldNamesOfBatch = new WeakMap<UncheckedRequest, OldNames>();
+
 /**
- * Permanently deletes the versions of a deleted file, except for locked ones. `listed` is the version that the trash has shown,
- * which precedes the deletion. So a file that has been restored or written since is left alone.
+ * Permanently deletes the versions of a deleted file, also at its old names, except for locked ones. `listed` is the version that
+ * the trash has shown, which precedes the deletion. So a file that has been restored or written since is left alone.
  * @throws QdfsError ACCESS_DENIED, VERSION_DIFFERS; NOT_ALLOWED: some versions stay
  */
 export async function purge(unchecked: UncheckedRequest, path: string, listed: number): Promise<void> {
@@ -51,30 +56,90 @@ export async function purge(unchecked: UncheckedRequest, path: string, listed: n
   if (deletion === undefined) return;
   if (!deletion.tombstone || deletion.version !== listed + 1)
     throw new QdfsError("VERSION_DIFFERS", "it has been restored or written meanwhile, and was left alone", { path });
-  // Only operators may delete what a move has left. Its tombstone also keeps the versions before it from being read.
-  const isSpared = (version: typeof deletion): boolean => !request.rights.isOperator && moveOf(version) !== undefined;
+  const fileIds = await fileIdsOf(request, path, deletion);
+  // Only operators may delete what the move of another file has left. Its tombstone also keeps those versions from being read.
+  const isSpared = (version: FileVersion): boolean => !request.rights.isOperator && isMoveOfOther(version, fileIds);
   if (isSpared(deletion)) throw new QdfsError("NOT_ALLOWED", "it was moved, so only an operator can delete it here", { path });
-  // If the settings are hidden from this token, `protectWindow` cannot see a window, so the DataNode has to check.
-  const sparesWindow = await areSettingsHidden(request, path);
-  let [deleted, locked] = [0, 0];
-  const erase = async (version: typeof deletion): Promise<void> => {
-    const { client, by } = await unchecked.permit(onObject("DeleteObjectVersion", path, version.version));
-    await protectWindow(request, WRITE_RULES.console, path, version);
-    await ifFound(client.removeVersion(path, storedId(version), { by, sparesWindow }));
-  };
+  const oldNames = oldNamesOfBatch.get(unchecked) ?? new OldNames();
+  oldNamesOfBatch.set(unchecked, oldNames);
+  const eraser = new Eraser(unchecked, request);
+  let staysElsewhere = false;
   try {
+    // The old names come first, because only the file's own versions lead to them.
+    for (const name of await oldNames.of(request.client, fileIds))
+      if (!(await eraser.eraseOldName(name, path))) staysElsewhere = true;
     for await (const version of storedVersions(request, path, deletion.version)) {
       if (isSpared(version)) break;
-      if (isLocked(version.headers, request.client.timeMs(), false)) locked += 1;
-      else deleted += await erase(version).then(() => 1);
+      await eraser.erase(path, version);
     }
   } catch (error) {
-    if (deleted === 0 || !(error instanceof QdfsError)) throw error;
-    throw new QdfsError("NOT_ALLOWED", `only ${formatMany(deleted, "version")} could be deleted: ${error.message}`);
+    if (eraser.deleted === 0 || !(error instanceof QdfsError)) throw error;
+    throw new QdfsError("NOT_ALLOWED", `only ${formatMany(eraser.deleted, "version")} could be deleted: ${error.message}`);
   }
+  const { deleted, locked } = eraser;
   if (locked > 0)
     throw new QdfsError("NOT_ALLOWED", `object lock protects ${formatMany(locked, "version")}; ${deleted} deleted`, { path });
   // Versioning would keep the delete marker forever. Any other deletion expires, and mirrors and sync read it until then.
   const { versioned = [], keep } = (await settingsOf(request, path)) ?? {};
-  if (isKept(versioned, deletion.writtenAtMs) && ownKeepMs(keep) === undefined) await erase(deletion);
+  if (isKept(versioned, deletion.writtenAtMs) && ownKeepMs(keep) === undefined) await eraser.erase(path, deletion);
+  if (staysElsewhere)
+    throw new QdfsError("NOT_ALLOWED", "it was deleted here, but stays under a former name, which an administrator must purge", {
+      path,
+    });
+}
+
+/** The IDs that the versions of a deleted file may have got in a move, back to where another file was moved away. */
+async function fileIdsOf(request: ConsoleRequest, path: string, deletion: FileVersion): Promise<ReadonlySet<string>> {
+  const fileIds = new Set<string>();
+  if (moveOf(deletion) !== undefined) return fileIds;
+  for await (const version of storedVersions(request, path, deletion.version)) {
+    if (isMoveOfOther(version, fileIds)) break;
+    if (version.fileId) fileIds.add(version.fileId);
+  }
+  return fileIds;
+}
+
+function isMoveOfOther(version: FileVersion, fileIds: ReadonlySet<string>): boolean {
+  const move = moveOf(version);
+  return move !== undefined && !fileIds.has(move.fileId);
+}
+
+/** Deletes single versions with the caller's rights, and counts them. */
+class Eraser {
+  deleted = 0;
+  locked = 0;
+  readonly #unchecked: UncheckedRequest;
+  readonly #request: ConsoleRequest;
+
+  constructor(unchecked: UncheckedRequest, request: ConsoleRequest) {
+    this.#unchecked = unchecked;
+    this.#request = request;
+  }
+
+  async erase(path: string, version: FileVersion): Promise<void> {
+    const request = this.#request;
+    if (isLocked(version.headers, request.client.timeMs(), false)) {
+      this.locked += 1;
+      return;
+    }
+    const { client, by } = await this.#unchecked.permit(onObject("DeleteObjectVersion", path, version.version));
+    // If the settings are hidden from this token, `protectWindow` cannot see a window, so the DataNode has to check.
+    const sparesWindow = await areSettingsHidden(request, path);
+    await protectWindow(request, WRITE_RULES.console, path, version);
+    await ifFound(client.removeVersion(path, storedId(version), { by, sparesWindow }));
+    this.deleted += 1;
+  }
+
+  /** Returns false if the caller may not delete there, or has not been asked about the versioning of that bucket. */
+  async eraseOldName({ path, versions }: OldName, deletedPath: string): Promise<boolean> {
+    if (versions.length === 0) return true;
+    if (bucketOf(path) !== bucketOf(deletedPath) && (await settingsOf(this.#request, path))?.versioned?.length) return false;
+    try {
+      for (const version of versions) await ifFound(this.erase(path, version));
+      return true;
+    } catch (error) {
+      if (codeOf(error) !== "ACCESS_DENIED") throw error;
+      return false;
+    }
+  }
 }

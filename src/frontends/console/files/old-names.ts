@@ -1,0 +1,58 @@
+/** Finds the names that deleted files had before they were moved. Such a name keeps the file's content as an old version. */
+
+import type { Client } from "../../../client/client.ts";
+import type { FileVersion } from "../../../client/types.ts";
+import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
+import { QdfsError } from "../../../core/base/errors.ts";
+import { ROOT } from "../../../core/base/path.ts";
+import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
+import { moveOf } from "../../../core/wire/rename-record.ts";
+import { keptVersions, storedVersions } from "../../buckets/versions.ts";
+
+export interface OldName {
+  readonly path: string;
+  /** What the name has of the file, newest first. */
+  readonly versions: readonly FileVersion[];
+}
+
+/** One search serves a whole batch of files. */
+export class OldNames {
+  /** The tombstones that moves have left, by the ID of the moved file. */
+  #moves: Promise<ReadonlyMap<string, readonly { path: string; version: number }[]>> | undefined;
+
+  /** `ownIds` are the IDs of the deleted file. What it has replaced at an old name may have come from further names. */
+  async of(client: Client, ownIds: ReadonlySet<string>): Promise<readonly OldName[]> {
+    const found: OldName[] = [];
+    const fileIds = new Set(ownIds);
+    for (const fileId of fileIds) {
+      this.#moves ??= movesIn(client);
+      for (const { path, version: below } of (await this.#moves).get(fileId) ?? []) {
+        const left: FileVersion[] = [];
+        for await (const version of storedVersions({ client }, path, below)) {
+          if (version.tombstone && !fileIds.has(moveOf(version)?.fileId ?? "")) break; // an earlier file of this name
+          if (version.tombstone) continue;
+          left.push(version);
+          if (version.fileId) fileIds.add(version.fileId);
+        }
+        found.push({ path, versions: left });
+      }
+    }
+    return found;
+  }
+}
+
+/** @throws QdfsError QUORUM_UNAVAILABLE if some may be missing */
+async function movesIn(client: Client): Promise<ReadonlyMap<string, readonly { path: string; version: number }[]>> {
+  const moves: { fileId: string; path: string; version: number }[] = [];
+  for (const prefix of client.grant?.prefixes ?? [ROOT]) {
+    const listed = client.trash(prefix, { withMoved: true });
+    await forEachConcurrently(listed, FILES_IN_FLIGHT, async ({ path, moved }) => {
+      const [end] = moved ? await keptVersions({ client }, path, { limit: 1 }) : [];
+      const move = end && moveOf(end);
+      if (end && move) moves.push({ fileId: move.fileId, path, version: end.version });
+    });
+    if (listed.incomplete)
+      throw new QdfsError("QUORUM_UNAVAILABLE", `its former names cannot be found now: ${listed.incomplete}`);
+  }
+  return Map.groupBy(moves, ({ fileId }) => fileId);
+}
