@@ -4,13 +4,14 @@ import { isoTime } from "../../core/base/units.ts";
 import type { NewKey, WantedKey } from "../../frontends/iam/keys/s3-keys.ts";
 import { type Output, table } from "./output.ts";
 
-export function accountRow({ name, role, prefixes, untilMs, former, policies, signatureV2 }: WantedKey) {
+export function accountRow({ name, role, prefixes, untilMs, former, policies, objectsOnly, signatureV2 }: WantedKey) {
   return {
     name,
     role,
     prefixes,
     until: untilMs === 0 ? null : isoTime(untilMs),
     old: former || undefined,
+    settings: (role === "writer" && !objectsOnly) || undefined,
     policies: policies || undefined,
     signatureV2: signatureV2 || undefined,
   };
@@ -42,7 +43,10 @@ export function printAccounts(output: Output, accounts: readonly ListedAccount[]
         { title: "name", cell: (row: Row) => row.name },
         {
           title: "role",
-          cell: (row: Row) => (row.role === "newcomer" ? "new DataNodes" : row.policies ? `${row.role}, policies` : row.role),
+          cell: (row: Row) =>
+            row.role === "newcomer"
+              ? "new DataNodes"
+              : [row.role, row.settings && "settings", row.policies && "policies"].filter(Boolean).join(", "),
         },
         { title: "for", cell: (row: Row) => row.prefixes.join(" ") },
         { title: "until", cell: (row: Row) => (row.old ? "the old keys end" : (row.until ?? "-")) },

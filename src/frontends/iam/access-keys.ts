@@ -25,6 +25,8 @@ export interface KnownKey extends Caller {
   readonly owner?: string;
   /** The key's permissions. Undefined in an open cluster. */
   readonly rights?: Pick<SigningKey, "role" | "prefixes" | "policies" | "untilMs"> | undefined;
+  /** As in Account. Only gateways enforce it. */
+  readonly objectsOnly?: boolean | undefined;
   /** In an open cluster: a gateway was started with this key, whereas the others come from `qdfs key create`. */
   readonly isOfGateway?: boolean;
   /** For an alias, the stored key that it stands for. Policies name that key as their author, so that they outlast the alias. */
@@ -182,9 +184,12 @@ export async function keysOfAccounts(client: Client, clock: Clock): Promise<Acce
   const read = async (timeoutMs?: number): Promise<Keys> => {
     const keys = await client.signingKeys(timeoutMs);
     return new Map(
-      keys.map(({ accessKey, owner, days, secretKey, ...rights }) => {
+      keys.map(({ accessKey, owner, days, secretKey, objectsOnly, ...rights }) => {
         const secret = secretKey || new Map(days.map(({ day, key }) => [day, key]));
-        return [accessKey, { accessKey, name: owner, owner, secret, rights: rights.role === "" ? undefined : rights }];
+        return [
+          accessKey,
+          { accessKey, name: owner, owner, secret, objectsOnly, rights: rights.role === "" ? undefined : rights },
+        ];
       }),
     );
   };

@@ -6,6 +6,7 @@ import { storesPublicAcls } from "../../core/bucket-settings/acl-consent.ts";
 import type { BucketSettings } from "../../core/bucket-settings/settings.ts";
 import { isListedBucket } from "../buckets/bucket-name.ts";
 import type { Bucket, BucketSelection } from "../buckets/buckets.ts";
+import { chosenSettings } from "../buckets/setting-traits.ts";
 import { NULL } from "../buckets/versions.ts";
 import { S3Error } from "../s3-protocol/s3-error.ts";
 import { type Target, targetOf } from "../s3-protocol/target.ts";
@@ -19,6 +20,7 @@ import {
   hasRight,
   notSigned,
   PermissionDenied,
+  settingsDenied,
 } from "./decider.ts";
 import { GUARDED_HEADERS, type OperationRequest, permissionFor, type RequiredPermission, requiredPermissions } from "./needs.ts";
 import { limitedUser, requireMayGrant } from "./no-widening.ts";
@@ -58,6 +60,7 @@ export class Authorizer extends Decider {
     }
     const acl = needs.find(({ action }, index) => index > 0 && action === "PutObjectAcl");
     if (acl !== undefined && (await this.#isDiscarded(acl))) needs = needs.filter((need) => need !== acl);
+    if (first?.action === "DeleteBucket") await this.#requireMayEndSettings(first.bucket);
     const grantors: (Grantor | undefined)[] = [];
     for (const need of needs) grantors.push(await this.grantorOf(need));
     const reachesAll = (one: Grantor | undefined) => one !== GATEWAY && one && needs.every((need) => hasRight(one, need));
@@ -71,6 +74,14 @@ export class Authorizer extends Decider {
     if (ofView !== undefined) throw new PermissionDenied(`The key ${caller.name}`, ofView);
     this.#isLeftToDataNodes = true;
     return this.#owners.storeFor(caller);
+  }
+
+  /** A key that may not change the settings of a bucket must not end them by deleting it. @throws S3Error AccessDenied */
+  async #requireMayEndSettings(bucket: string): Promise<void> {
+    const caller = this.conditionContext.signer?.caller;
+    if (caller?.kind === "user" || !caller?.objectsOnly || !hasRight(caller, { action: "DeleteBucket", bucket })) return;
+    const settings = (await this.#owners.gateway.buckets.readSettings(bucket)) ?? {};
+    if ([true, false].some((blocksRename) => chosenSettings(settings, { blocksRename }).length > 0)) throw settingsDenied(caller);
   }
 
   /** True if `permit` has judged the deletion of the null version as a plain delete. The request must not destroy a version. */

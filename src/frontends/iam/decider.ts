@@ -19,7 +19,7 @@ import { nameOf, type Target } from "../s3-protocol/target.ts";
 import { hasExpired, type KnownKey } from "./access-keys.ts";
 import { type ConditionContext, conditionValues } from "./condition-values.ts";
 import type { RequiredPermission } from "./needs.ts";
-import { type Action, isRead, LISTINGS, OBJECT_READS, POLICY_CHANGES } from "./policy/actions.ts";
+import { type Action, changesSettings, isRead, LISTINGS, OBJECT_READS, POLICY_CHANGES } from "./policy/actions.ts";
 import {
   allowsAnonymous,
   bindsAllKeys,
@@ -107,7 +107,11 @@ export class Decider {
    */
   protected async grantorOf(need: RequiredPermission): Promise<Grantor | undefined> {
     const caller = this.conditionContext.signer?.caller;
-    if (caller?.kind !== "user") return await this.#grantorForKey(caller, need);
+    if (caller?.kind !== "user") {
+      const grantor = await this.#grantorForKey(caller, need);
+      if (grantor === undefined && caller?.objectsOnly && changesSettings(need.action)) throw settingsDenied(caller);
+      return grantor;
+    }
     const { grantor, title, statement } = await this.decideForUser(caller, need);
     if (grantor === undefined) throw new PermissionDenied(title, need, statement);
     return grantor;
@@ -201,7 +205,7 @@ export class Decider {
     if (this.conditionContext.signer?.session !== undefined)
       throw new S3Error("AccessDenied", "Temporary credentials cannot change who has access.");
     const { rights, name } = key;
-    if (rights === undefined || (rights.policies && hasRight(key, { action: "PutBucketPolicy", bucket }))) return;
+    if ((rights === undefined || rights.policies) && hasRight(key, { action: "PutBucketPolicy", bucket })) return;
     const how = "An administrator makes a key that may: qdfs key create --role writer --policies";
     throw new S3Error("AccessDenied", `${name} may not change the policy of this bucket. ${how}`);
   }
@@ -242,8 +246,12 @@ export function authorizedVersionKey(target: Target): string {
   return JSON.stringify([nameOf(target), target.versionId, target.atMs]);
 }
 
-/** Whether the key's role and prefixes allow the action, as the DataNodes check it. An open cluster allows everything. */
-export function hasRight({ rights }: KnownKey, { action, bucket }: Pick<RequiredPermission, "action" | "bucket">): boolean {
+/** Whether the key's role and prefixes allow the action. The DataNodes check the same, except for `objectsOnly`. */
+export function hasRight(
+  { rights, objectsOnly }: KnownKey,
+  { action, bucket }: Pick<RequiredPermission, "action" | "bucket">,
+): boolean {
+  if (objectsOnly && changesSettings(action)) return false;
   if (rights === undefined || bucket === "") return true;
   const covers = rights.prefixes.includes("/") || rights.prefixes.includes(`/${bucket}`);
   return covers && (rights.role === "writer" || isRead(action));
@@ -265,6 +273,11 @@ export class PermissionDenied extends S3Error {
     this.action = action;
     this.doubt = statement?.doubt;
   }
+}
+
+export function settingsDenied({ name }: KnownKey): S3Error {
+  const how = "An administrator makes a key that may: qdfs key create --role writer --policies";
+  return new S3Error("AccessDenied", `${name} may not change the settings of buckets, or ACLs. ${how}`);
 }
 
 export function notSigned(): S3Error {

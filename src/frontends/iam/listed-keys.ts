@@ -11,13 +11,17 @@ export async function listedKeys(client: Client, runtime: Runtime): Promise<{ ke
   const s3Keys = new S3Keys(client, runtime);
   const [isSecure, listed] = await Promise.all([s3Keys.canLimit(), s3Keys.list()]);
   const all: Omit<KnownKey, "secret">[] = isSecure
-    ? listed.map(({ name, accessKey, policies = false, ...rights }) => ({
+    ? listed.map(({ name, accessKey, policies = false, objectsOnly, ...rights }) => ({
         name,
         accessKey,
         owner: name,
+        objectsOnly,
         rights: { ...rights, policies },
       }))
-    : [...listed.map(({ accessKey, isOfGateway }) => ({ name: accessKey, accessKey, isOfGateway })), OPEN_USERS_AUTHOR];
+    : [
+        ...listed.map(({ accessKey, isOfGateway, objectsOnly }) => ({ name: accessKey, accessKey, isOfGateway, objectsOnly })),
+        OPEN_USERS_AUTHOR,
+      ];
   const byAccessKey = new Map(all.map((key) => [key.accessKey, { ...key, secret: new Map() }]));
   const keys = new AccessKeys(async () => byAccessKey, byAccessKey, runtime.clock);
   return { keys, signers: all.flatMap(({ accessKey }) => keys.get(accessKey) ?? []) };

@@ -46,7 +46,7 @@ async function outcome(answer: Promise<Response>): Promise<string> {
 
 const DENIED = "403 AccessDenied";
 
-test("a writer of a bucket does everything there, under its own name", async () => {
+test("a writer of a bucket reads and writes there, under its own name", async () => {
   const photos = writer.bucket("photos");
   await photos.write("small", "hello");
   await photos.write("large", LARGE);
@@ -55,7 +55,7 @@ test("a writer of a bucket does everything there, under its own name", async () 
   expect(await outcome(writer.send("GET", "/photos?uploads"))).toBe("200");
   const cors =
     "<CORSConfiguration><CORSRule><AllowedOrigin>*</AllowedOrigin><AllowedMethod>GET</AllowedMethod></CORSRule></CORSConfiguration>";
-  expect(await outcome(writer.send("PUT", "/photos?cors", { body: cors }))).toBe("200");
+  expect(await outcome(writer.send("PUT", "/photos?cors", { body: cors }))).toBe(DENIED);
   const versions = await cluster.rows<{ readonly by: string }>(["versions", "/photos/large"]);
   expect(versions.map(({ by }) => by)).toEqual(["camera"]);
   const noted = await cluster.rows<{ what: string; path?: string }>(["audit", "--who", "camera"]);

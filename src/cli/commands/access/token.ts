@@ -23,10 +23,14 @@ class TokenCreateCommand extends CreateAccountCommand {
       Creates a token for a user, a service or new DataNodes. It is shown only once. Paste it into \`qdfs login\`, or use it in
       place of an address: in QDFS_SUPERNODE, or in the file that --supernode-file names.
 
-      A reader can read files, and an editor can also change them, which suits jobs and mounts. A writer can also change the
-      settings of buckets, such as their quota and public access. An admin can also manage the cluster. --prefix limits readers,
-      editors and writers to directories. \`qdfs s3\` needs a token with the role gateway, with which the gateway does only what the
-      access key of each request allows. With --node, the token only lets new DataNodes join, and expires after an hour.
+      A reader can read files, including their old versions and the trash. An editor can also change and delete them, which suits
+      jobs and mounts. It cannot discard versions, but its writes push out old versions that the bucket does not keep. A writer
+      can also delete versions permanently, and change the settings of buckets, such as their quota and public access. An admin
+      can also purge, manage the cluster, and export the secrets of S3 keys. --prefix limits readers, editors and writers to
+      directories.
+
+      \`qdfs s3\` needs a token with the role gateway. Whoever has it can read all files, and act with the rights of every S3 key
+      and user. With --node, the token lets new DataNodes join, which then get the cluster's files. It expires after an hour.
 
       With --s3, the command creates an S3 access key instead, as \`qdfs key create\` does. The flags for S3 keys need --s3.
     `,

@@ -20,7 +20,7 @@ export abstract class CreateAccountCommand extends ClientCommand {
   });
   readonly ttl = Option.String("--ttl", { description: "DURATION time until it expires, as in 30d (default: never)" });
   readonly policies = Option.Boolean("--policies", false, {
-    description: "let an S3 key with --role writer also change the policies of its buckets",
+    description: "let an S3 key with --role writer also change the settings, ACLs and policies of its buckets",
   });
   readonly signatureV2 = Option.Boolean("--signature-v2", false, {
     description: "let an S3 key also use Signature Version 2, as git-annex does. Gateways then know the secret key",

@@ -16,6 +16,10 @@ class KeyCreateCommand extends CreateAccountCommand {
     details: `
       Creates an access key and a secret key for S3 clients. The secret key is shown only once. Gateways accept the key at once.
 
+      A reader can read objects, including their old versions, and the settings of its buckets. A writer can also write, lock and
+      delete objects, permanently delete their versions, create buckets, and delete empty buckets that have no settings. Only with
+      --policies can it change the settings of buckets, such as versioning and lifecycle rules, their policies, and ACLs.
+
       In a secure cluster, a key can be read-only, limited to buckets with --prefix, and limited in time with --ttl. In an open
       cluster, every key may read and write all buckets, so --role reader, --prefix and --ttl are refused.
     `,
@@ -39,9 +43,9 @@ class KeyCreateCommand extends CreateAccountCommand {
     const created = await this.withClient(async (client) => {
       return await createKey(client, (await (await openKeyStore(client)).canLimit()) ? ifSecure : ifOpen, pair);
     });
-    const { name, role, prefixes } = created.account;
+    const { name, role, prefixes, policies } = created.account;
     output.notice(
-      `the key ${name} may ${role === "reader" ? "read" : "read and write"} ${prefixes.includes("/") ? "all buckets" : prefixes.join(", ")}`,
+      `the key ${name} may ${role === "reader" ? "read" : "read and write"} ${prefixes.includes("/") ? "all buckets" : prefixes.join(", ")}${policies ? ", and change settings, ACLs and policies" : ""}`,
     );
     printNewKey(output, created);
     return Exit.DONE;
@@ -53,7 +57,8 @@ class KeyLsCommand extends ClientCommand {
   static override usage = Command.Usage({
     details: `
       Lists the S3 access keys without their secret keys. A secure cluster also shows when each was last used, accurate to about
-      an hour.
+      an hour. After the role, "settings" marks a key that may change the settings of buckets and ACLs, and "policies" one that may
+      change bucket policies.
     `,
     examples: [["List the keys", "$0 key ls"]],
   });

@@ -20,17 +20,20 @@ import { atField } from "../requests/fields.ts";
 export const KEY_FORM_BYTES_MAX = 4_096;
 
 export async function listKeys(request: ConsoleRequest): Promise<Keys> {
-  const keys = (await managedKeys(request)).map(({ name, accessKey, role, prefixes, untilMs, seenAtMs, isOfGateway }) => ({
-    name,
-    accessKey,
-    mayWrite: role === "writer",
-    buckets: prefixes.includes("/") ? null : prefixes.map((prefix) => prefix.slice(1)),
-    untilMs: untilMs || null,
-    seenAtMs: seenAtMs || null,
-    isOwn: accessKey === request.gateway?.accessKey,
-    isOfGateway,
-    isOfUsers: isUsersAccount(name, accessKey),
-  }));
+  const keys = (await managedKeys(request)).map(
+    ({ name, accessKey, role, prefixes, untilMs, seenAtMs, isOfGateway, objectsOnly }) => ({
+      name,
+      accessKey,
+      mayWrite: role === "writer",
+      mayChangeSettings: role === "writer" && !objectsOnly,
+      buckets: prefixes.includes("/") ? null : prefixes.map((prefix) => prefix.slice(1)),
+      untilMs: untilMs || null,
+      seenAtMs: seenAtMs || null,
+      isOwn: accessKey === request.gateway?.accessKey,
+      isOfGateway,
+      isOfUsers: isUsersAccount(name, accessKey),
+    }),
+  );
   return { canLimit: await openKeyStore(request).canLimit(), keys, rootUser: ROOT_USER };
 }
 

@@ -343,6 +343,8 @@ export interface Key {
   readonly mayWrite: boolean;
   /** The buckets that the key may use, or null for all. */
   readonly buckets: readonly string[] | null;
+  /** Of buckets, and ACLs. */
+  readonly mayChangeSettings: boolean;
   /** When the key expires, or null if it never does. */
   readonly untilMs: number | null;
   readonly seenAtMs: number | null;

@@ -87,8 +87,8 @@ export function withAccounts(state: AccessState, accounts: readonly Account[]): 
 /** Adds keys of an open cluster. They replace those with the same access keys. */
 export function withOpenKeys(state: AccessState, added: readonly OpenKey[]): AccessState {
   const keys = new Map(state.keys.map((key) => [key.accessKey, key]));
-  for (const { accessKey, secretKey, name } of added)
-    keys.set(accessKey, { name: accessKey, accessKey, secret: secretKey, isOfGateway: name === undefined });
+  for (const { accessKey, secretKey, name, objectsOnly } of added)
+    keys.set(accessKey, { name: accessKey, accessKey, secret: secretKey, isOfGateway: name === undefined, objectsOnly });
   return { ...state, keys: [...keys.values()] };
 }
 

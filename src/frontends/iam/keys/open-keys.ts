@@ -1,4 +1,4 @@
-/** The access keys of an open cluster. A register holds them for all gateways. Each key may do everything. */
+/** The access keys of an open cluster. A register holds them for all gateways. Each key reaches all buckets. */
 
 import * as v from "valibot";
 import type { Client } from "../../../client/client.ts";
@@ -21,11 +21,13 @@ export interface OpenKey extends AccessKey {
   /** The key's name. Undefined for a key that a gateway stored at startup. */
   readonly name?: string;
   readonly madeAtMs?: number;
+  /** As in Account. */
+  readonly objectsOnly?: boolean | undefined;
 }
 
 /** In a secure cluster, not even an administrator may read these keys, so they cannot be listed or carried over. */
 export const OPEN_KEYS_ENDED =
-  "S3 keys that were made while the cluster was open no longer work. Add each one again, with its secret in QDFS_S3_SECRET_KEY: qdfs key create --role writer --access-key KEY";
+  "S3 keys that were made while the cluster was open no longer work. Add each one again, with its secret in QDFS_S3_SECRET_KEY: qdfs key create --role writer --policies --access-key KEY";
 
 export function drawKey(random: Random): AccessKey {
   return { accessKey: `QDFS${random.hex(16).toUpperCase()}`, secretKey: random.hex(40) };

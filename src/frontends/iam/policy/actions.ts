@@ -103,6 +103,12 @@ export const OF_VERSION: Readonly<Partial<Record<Action, Action>>> = {
   PutObjectTagging: "PutObjectVersionTagging",
 };
 
+/** Whether the action changes a setting of a bucket, or an ACL. */
+export function changesSettings(action: Action): boolean {
+  if (action === "PutObjectAcl" || action === "PutObjectVersionAcl") return true;
+  return !isRead(action) && action !== "CreateBucket" && action !== "DeleteBucket" && OF_BUCKETS.some((one) => one === action);
+}
+
 export function isRead(action: Action | UserAction): boolean {
   return action.startsWith("Get") || action.startsWith("List");
 }

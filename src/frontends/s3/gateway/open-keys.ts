@@ -44,8 +44,8 @@ function withKey(keys: readonly OpenKey[], given: AccessKey, use: KeyUse): reado
 
 /** An open cluster has no accounts, so a key without a secret stands in for the account of the users. */
 function known(keys: readonly OpenKey[]): ReadonlyMap<string, KnownKey> {
-  const stored = keys.map(({ accessKey, secretKey, name }): KnownKey => {
-    return { accessKey, name: accessKey, secret: secretKey, isOfGateway: name === undefined };
+  const stored = keys.map(({ accessKey, secretKey, name, objectsOnly }): KnownKey => {
+    return { accessKey, name: accessKey, secret: secretKey, isOfGateway: name === undefined, objectsOnly };
   });
   return new Map([...stored, { ...OPEN_USERS_AUTHOR, secret: new Map() }].map((key) => [key.accessKey, key]));
 }

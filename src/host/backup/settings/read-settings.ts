@@ -100,10 +100,20 @@ async function withSecrets(client: Client, listed: readonly ListedKey[]): Promis
   const isUnlimited = isOpen(client.map);
   const pairs = isUnlimited ? await readOpenKeys(client) : await client.exportSecrets();
   const secrets = new Map(pairs?.map(({ accessKey, secretKey }) => [accessKey, secretKey]));
-  for (const { name, accessKey, role, prefixes, untilMs, policies = isUnlimited, signatureV2 = isUnlimited } of listed) {
+  for (const { name, accessKey, role, prefixes, untilMs, policies = false, objectsOnly, signatureV2 = isUnlimited } of listed) {
     const secretKey = secrets.get(accessKey);
     if (secretKey !== undefined && (role === "reader" || role === "writer"))
-      keys.push({ name, accessKey, secretKey, role, prefixes: [...prefixes], untilMs, policies, signatureV2 });
+      keys.push({
+        name,
+        accessKey,
+        secretKey,
+        role,
+        prefixes: [...prefixes],
+        untilMs,
+        policies,
+        signatureV2,
+        ...(objectsOnly && { objectsOnly }),
+      });
     else warnings.push(`the S3 key ${JSON.stringify(name)} is not saved, because the cluster cannot read its secret`);
   }
   return { keys, warnings };

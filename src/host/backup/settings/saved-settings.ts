@@ -16,6 +16,7 @@ const Key = v.strictObject({
   untilMs: v.number(),
   policies: v.boolean(),
   signatureV2: v.boolean(),
+  objectsOnly: v.optional(v.boolean()),
 });
 const Policy = v.strictObject({
   text: v.string(),

@@ -85,8 +85,8 @@ function ClusterKeys() {
         <Limits />
       ) : (
         <p class="banner">
-          The key may read, change and delete all buckets until you revoke it. For a key with fewer permissions, create a{" "}
-          <a href="#/users">user</a>, or start a secure cluster with <code>--secure</code>.
+          The key may read, change and delete the objects of all buckets until you revoke it, but changes no settings. For a key
+          with fewer permissions, create a <a href="#/users">user</a>, or start a secure cluster with <code>--secure</code>.
         </p>
       )}
     </Form>
@@ -116,7 +116,7 @@ function ClusterKeys() {
 }
 
 function OneKey({ listed, onRevoke }: { readonly listed: Key; readonly onRevoke: () => Promise<void> }) {
-  const { name, accessKey, mayWrite, buckets, untilMs, seenAtMs, isOwn, isOfGateway, isOfUsers } = listed;
+  const { name, accessKey, mayWrite, mayChangeSettings, buckets, untilMs, seenAtMs, isOwn, isOfGateway, isOfUsers } = listed;
   const use = isOwn
     ? "used by this session"
     : isOfUsers
@@ -124,6 +124,7 @@ function OneKey({ listed, onRevoke }: { readonly listed: Key; readonly onRevoke:
       : isOfGateway && "used by an S3 gateway";
   const details = [
     `${mayWrite ? "Reads and writes" : "Reads"} ${buckets?.join(", ") ?? "all buckets"}`,
+    mayChangeSettings && "Changes bucket settings and ACLs",
     untilMs !== null && `${untilMs < Date.now() ? "Expired" : "Expires"} ${when(untilMs)}`,
     seenAtMs !== null && `Last used ${when(seenAtMs)}`,
   ];
