@@ -20,13 +20,17 @@ export async function importLeftOut(
   client: Client,
   output: Output,
   source: OpenedSource,
-  { dryRun, acceptsWiderAccess }: { readonly dryRun: boolean; readonly acceptsWiderAccess: boolean },
+  {
+    dryRun,
+    acceptsWiderAccess,
+    acceptsUnencrypted,
+  }: Readonly<Record<"dryRun" | "acceptsWiderAccess" | "acceptsUnencrypted", boolean>>,
 ): Promise<Exit> {
   if (source.prefix !== "")
     throw new QdfsError("BAD_USAGE", "--left-out takes the URL of MinIO or of a bucket, without a prefix");
   adviseIfInterrupted(RUN_AGAIN);
   const [report, progress] = [new BatchReport(output), startProgress(output, "import", "bytes")];
-  const parts = { client, runtime: source.runtime, output, report, progress, dryRun, by: author() };
+  const parts = { client, runtime: source.runtime, output, report, progress, dryRun, acceptsUnencrypted, by: author() };
   const total = { copied: 0, copiedBytes: 0, skipped: 0 };
   try {
     for (const bucket of await bucketsWithRecord(client, source))

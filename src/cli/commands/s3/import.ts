@@ -8,6 +8,7 @@ import { administratorOf } from "../../administration/administrator.ts";
 import { WriteCommand } from "../../base/write-command.ts";
 import { compatOption } from "../../flags/compat-flag.ts";
 import { nothingToPrepare, prepareOption, prepareRateOf, prepareRateOption } from "../../flags/prepare-flags.ts";
+import { unencryptedFlag } from "../../flags/unencrypted-flag.ts";
 import { widerAccessFlag } from "../../flags/wider-access-flag.ts";
 import type { Output } from "../../output/output.ts";
 
@@ -89,6 +90,7 @@ export class ImportCommand extends WriteCommand {
     description: "fetch only the objects that --leave-out has left in MinIO, unless they were written or deleted since",
   });
   readonly acceptsWiderAccess = widerAccessFlag();
+  readonly acceptsUnencrypted = unencryptedFlag();
   readonly compat = compatOption();
   readonly prepare = prepareOption();
   readonly prepareRate = prepareRateOption();
@@ -139,6 +141,7 @@ export class ImportCommand extends WriteCommand {
       deletes: this.deletes,
       dryRun: this.dryRun,
       acceptsWiderAccess: this.acceptsWiderAccess,
+      acceptsUnencrypted: this.acceptsUnencrypted,
       keep,
     };
     return await this.withClient(async (client) => {

@@ -14,6 +14,7 @@ import { KEEP_DEFAULT_MS } from "../../../frontends/s3/mirror/keep.ts";
 import { author } from "../../../host/local/author.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { typedDuration } from "../../flags/typed-values.ts";
+import { unencryptedFlag } from "../../flags/unencrypted-flag.ts";
 import { widerAccessFlag } from "../../flags/wider-access-flag.ts";
 import type { Output } from "../../output/output.ts";
 import type { CommandGroup } from "../../parsing/verb.ts";
@@ -65,6 +66,7 @@ class MirrorRunCommand extends ClientCommand {
     description: "follow the source as it is now, even if it has lost objects, or has another address or identity",
   });
   readonly acceptsWiderAccess = widerAccessFlag();
+  readonly acceptsUnencrypted = unencryptedFlag();
   readonly endpointUrl = Option.String("--endpoint-url", { description: "URL endpoint of the service that hosts s3://BUCKET" });
   readonly profile = profileOption();
   readonly url = Option.String({ name: "URL" });
@@ -79,6 +81,7 @@ class MirrorRunCommand extends ClientCommand {
       ...parseFollowFlags(this.every, this.maxDelete, this.keep),
       accepts: this.accept,
       acceptsWiderAccess: this.acceptsWiderAccess,
+      acceptsUnencrypted: this.acceptsUnencrypted,
     };
     const runtime = await quietRuntime();
     const service = await openService(this.url, this, runtime, output);

@@ -28,6 +28,8 @@ export interface Source {
   readonly bucket: string;
   readonly prefix: string;
   readonly runtime: Runtime;
+  /** The objects that MinIO has encrypted may be stored in an unencrypted cluster. */
+  readonly acceptsUnencrypted?: boolean | undefined;
 }
 
 export interface ImportOptions extends Source, Scope {
@@ -141,10 +143,17 @@ async function copyObject(job: Job, pair: Pair): Promise<void> {
   const { path, file } = pair;
   const writtenAtMs = typeof file === "object" ? (file.writtenAtMs ?? 0) : 0;
   const missing = job.isFirstCopy ? pair.versions : await missingVersions(client, pair);
+  const acceptsUnencrypted = (): boolean => job.acceptsUnencrypted === true;
   if (missing.length === 0) counts.same += 1;
   for (const version of missing) {
     const isSetBack = (timeOf(version) ?? 0) < writtenAtMs;
-    if (!dryRun) await copyVersion(client, remote, version, path, by, { keepsTime: keep?.times, isSetBack, beforeRewrite });
+    if (!dryRun)
+      await copyVersion(client, remote, version, path, by, {
+        keepsTime: keep?.times,
+        isSetBack,
+        beforeRewrite,
+        acceptsUnencrypted,
+      });
     const { sizeBytes, isDeleteMarker } = version;
     const action = isDeleteMarker ? "delete" : "copy";
     output.row({ path, action, sizeBytes }, dryRun ? `${action} ${typedName(path)}` : undefined);

@@ -147,7 +147,10 @@ class Fetch {
       for (const version of versions) {
         const next = version === versions.at(-1) ? "" : formatOrigin(version);
         const options = { keepsTime: true, leftOut: { expected, next }, beforeRewrite: this.#beforeRewrite };
-        await copyVersion(client, remote, version, path, by, options);
+        await copyVersion(client, remote, version, path, by, {
+          ...options,
+          acceptsUnencrypted: () => this.#parts.acceptsUnencrypted === true,
+        });
         progress.advance(version.sizeBytes);
         expected = next;
       }

@@ -32,6 +32,7 @@ export async function runMirror(parts: MirrorParts, options: RunOptions): Promis
   if (first?.endedAtMs !== undefined && !options.beginsAgain) return "ended";
   if (first === undefined || first.endedAtMs !== undefined) await beginMirror(parts, first, options);
   else if (options.accepts) await mirrors.accept(bucket, MIRROR_AUTHOR, source.address);
+  if (options.acceptsUnencrypted) await mirrors.acceptUnencrypted(bucket, MIRROR_AUTHOR);
   while (!signal.aborted) {
     try {
       const state = await mirrors.state(bucket);

@@ -11,7 +11,7 @@ import { isMarker } from "../../../core/base/register-name.ts";
 import { rulesInForce } from "../../../core/bucket-settings/settings.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { Buckets } from "../../buckets/buckets.ts";
-import { completeAtMs, type MirrorState } from "../../buckets/mirrors.ts";
+import { completeAtMs, type MirrorState, mirrorRegister } from "../../buckets/mirrors.ts";
 import { type Condition, ifUnchanged } from "../../buckets/unchanged.ts";
 import { storedId, storedVersions } from "../../buckets/versions.ts";
 import { parseEtag } from "../../s3-client/etag.ts";
@@ -283,6 +283,7 @@ export class MirrorTarget {
       const { version: number, random } = await copyVersion(client, source, version, path, by, {
         ...condition,
         keepsTime: true,
+        acceptsUnencrypted: async () => !(await mirrorRegister(client, this.#parts.bucket).read())?.value.needsEncryption,
         isSetBack: setBack?.has(version) || (timeOf(version) ?? 0) < earliestMs,
         signal,
       });

@@ -1,0 +1,18 @@
+/** Keeps what MinIO has encrypted from being stored as plain text. Amazon encrypts every object, so its header says nothing. */
+
+import type { Client } from "../../../client/client.ts";
+import { QdfsError } from "../../../core/base/errors.ts";
+import { canEncrypt } from "../../../core/cluster/levels/encryption.ts";
+import type { OpenedObject, SourceBucket } from "../../s3-client/source.ts";
+
+/** Whether this cluster would store the object unencrypted, although its owner has asked MinIO for encryption. */
+export function losesEncryption(client: Client, remote: SourceBucket, { headers }: OpenedObject): boolean {
+  return remote.isMinio === true && headers.has("x-amz-server-side-encryption") && !canEncrypt(client.map);
+}
+
+export function encryptionRefusal(): QdfsError {
+  return new QdfsError(
+    "NOT_ALLOWED",
+    "MinIO stores this object encrypted, and this cluster would not. Encrypt the cluster (docs/operations/encryption.md), or give `qdfs import` or `qdfs mirror` the flag --accept-unencrypted",
+  );
+}
