@@ -5,12 +5,9 @@ import { isOperatingFailure } from "../../core/base/errors.ts";
 import { ROOT_ACCOUNT, USERS_ACCOUNT, validateAccountName } from "../../core/cluster/accounts.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { type OpenKey, readOpenKeys } from "../../frontends/iam/keys/open-keys.ts";
-import { S3Keys } from "../../frontends/iam/keys/s3-keys.ts";
+import { openRights, S3Keys } from "../../frontends/iam/keys/s3-keys.ts";
 import { ensureUsersAccount, readSnapshot } from "../../frontends/iam/users/account.ts";
 import { UserAdministration } from "../../frontends/iam/users/administration.ts";
-
-/** The rights that every key has in an open cluster. Bucket policies stay in force as long as their authors have them. */
-const OPEN_RIGHTS = { role: "writer", prefixes: ["/"], untilMs: 0, policies: true, signatureV2: true } as const;
 
 export interface CarryOptions {
   readonly runtime: Runtime;
@@ -35,7 +32,11 @@ export async function carryOver(admin: Client, anonymous: Client, { runtime, was
     const holder = accounts.find(({ s3 }) => s3?.accessKey === key.accessKey);
     if (holder !== undefined && !(isRoot && holder.name === ROOT_ACCOUNT)) continue;
     const taken = new Set([ROOT_ACCOUNT, USERS_ACCOUNT, ...accounts.map(({ name }) => name)]);
-    await new S3Keys(admin, runtime).put({ ...OPEN_RIGHTS, name: isRoot ? ROOT_ACCOUNT : freeName(key, taken) }, key);
+    // Bucket policies stay in force as long as their authors keep their rights.
+    await new S3Keys(admin, runtime).put(
+      { ...openRights(key), signatureV2: true, name: isRoot ? ROOT_ACCOUNT : freeName(key, taken) },
+      key,
+    );
   }
   await ensureUsersAccount(admin, runtime);
   const { unadopted } = await readSnapshot(admin, runtime);

@@ -46,8 +46,10 @@ async function movesIn(client: Client): Promise<ReadonlyMap<string, readonly { p
   const moves: { fileId: string; path: string; version: number }[] = [];
   for (const prefix of client.grant?.prefixes ?? [ROOT]) {
     const listed = client.trash(prefix, { withMoved: true });
-    await forEachConcurrently(listed, FILES_IN_FLIGHT, async ({ path, moved }) => {
-      const [end] = moved ? await keptVersions({ client }, path, { limit: 1 }) : [];
+    const paths: string[] = [];
+    for await (const { path, moved } of listed) if (moved) paths.push(path);
+    await forEachConcurrently(paths, FILES_IN_FLIGHT, async (path) => {
+      const [end] = await keptVersions({ client }, path, { limit: 1 });
       const move = end && moveOf(end);
       if (end && move) moves.push({ fileId: move.fileId, path, version: end.version });
     });
