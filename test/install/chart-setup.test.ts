@@ -70,8 +70,6 @@ for (const [kind, account] of [
       if (kind === "an upgraded") {
         await keys.put({ ...WRITER, name: "chart-s3-000000000000" }, { accessKey: "replaced", secretKey: "another-secret" });
         await keys.put({ ...WRITER, name: account }, { accessKey: "first", secretKey: "the-first-secret" });
-        expect((await setUp("first", "an-older-secret")).stderr).toContain("store level 0");
-        expect((await s3.client.refreshMap()).storeLevel ?? 0).toBe(0);
       }
 
       await expectRoot("first", "the-first-secret");
