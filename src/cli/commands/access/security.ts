@@ -71,7 +71,10 @@ class SecurityMixedCommand extends ClientCommand {
 
   override async run(output: Output): Promise<Exit> {
     await this.withClient((client) => setMode(client, output, SecurityMode.MIXED));
-    output.row({ mode: "mixed" }, "From now on, everybody who reaches the cluster can use it, with or without a token");
+    output.row(
+      { mode: "mixed" },
+      "From now on, the servers need no token from their owner and root, and beyond loopback from nobody",
+    );
     return Exit.DONE;
   }
 }
@@ -82,7 +85,7 @@ class SecurityOpenCommand extends ClientCommand {
     details: `
       Turns authentication off in a mixed cluster. Restart the servers one at a time afterwards, so that they stop using TLS.
 
-      S3 users keep their secret keys, which everybody who reaches the cluster can then read.
+      S3 users keep their secret keys, which all users of the open cluster can then read.
     `,
     examples: [["Stop using tokens and TLS", "$0 security open"]],
   });
@@ -92,7 +95,7 @@ class SecurityOpenCommand extends ClientCommand {
       const users = await usersOf(client);
       if (await users.carryOverToOpen(() => setMode(client, output, SecurityMode.OPEN)))
         output.notice(
-          "the S3 users keep their secret keys, which everybody who reaches the cluster can now read. Restart the gateways",
+          "the S3 users keep their secret keys, which all users of the open cluster can now read. Restart the gateways",
         );
       await showUnadoptedUsers(client, output);
     });
@@ -109,9 +112,10 @@ export const SECURITY_COMMANDS: CommandGroup = {
     Turns TLS and authentication on or off in a running cluster. There is no downtime if you follow the order in
     docs/operations/security.md.
 
-    A secure cluster uses TLS, and rejects clients without a token. An open cluster accepts every client that can reach it. In
-    between, a cluster is mixed: its servers use TLS among themselves, and clients may connect with or without a token. An open
-    cluster becomes mixed when you restart its only SuperNode with --secure.
+    A secure cluster uses TLS, and rejects clients without a token. An open cluster needs no token. On loopback, it serves
+    only the user who runs it and root, and on other addresses everybody. In between, a cluster is mixed: its servers use TLS
+    among themselves, and take tokens as well as the clients of the open cluster. An open cluster becomes mixed when you restart
+    its only SuperNode with --secure.
 
     The S3 port and the web console of a gateway use HTTPS only if you start it with --tls-cert.
   `,
