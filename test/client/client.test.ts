@@ -147,33 +147,27 @@ test("stat shows what each replica holds", async () => {
 });
 
 test("a move removes exactly what it copied", async () => {
-  const c = testCluster(() => testMap());
+  const c = testCluster();
   for (const node of [1, 2, 3]) {
-    c.sessions.scripts.set(node, ({ read, mutate }) => (read ? held(head, bytes) : mutate ? mutated(mutate, 3) : silence()));
+    c.sessions.scripts.set(node, ({ read, mutate }) =>
+      read ? held(head, bytes) : mutate ? mutated(mutate, mutate.claim ? 2 : 3) : silence(),
+    );
   }
   const client = await c.client();
   expect(await c.run(client.move("/a", "/b"))).toMatchObject({ path: "/b", version: 3 });
-  const [copy, removal] = c.sessions.mutations;
+  const [, copy, removal] = c.sessions.mutations;
   expect(copy).toMatchObject({ path: "/b", copy: { from: "/a", version: 2, random: "op2" } });
   expect(removal).toMatchObject({ path: "/a", precondition: { absent: false, version: 2, random: "op2" } });
   expect((await c.failure(client.move("/a", "/a"))).code).toBe("BAD_USAGE");
 });
 
-test("files are not copied while a DataNode runs a program that cannot share chunks", async () => {
-  const c = testCluster();
-  for (const node of [1, 2, 3]) c.sessions.scripts.set(node, () => held(head, bytes));
-  const client = await c.client();
-  expect((await c.failure(client.copy("/a", "/b"))).code).toBe("WRONG_STATE");
-  expect(c.sessions.mutations).toEqual([]);
-});
-
 test("a move of a file that changes meanwhile keeps both files", async () => {
-  const c = testCluster(() => testMap());
+  const c = testCluster();
   for (const node of [1, 2, 3]) {
     c.sessions.scripts.set(node, ({ read, mutate }) => {
       if (read) return held(head, bytes);
       if (!mutate) return silence();
-      return mutate.copy ? mutated(mutate, 1) : refused(mutate, "VERSION_DIFFERS", 3);
+      return mutate.remove ? refused(mutate, "VERSION_DIFFERS", 3) : mutated(mutate, mutate.copy ? 1 : 2);
     });
   }
   const client = await c.client();

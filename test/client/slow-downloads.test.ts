@@ -9,7 +9,7 @@ import { WholeChunks } from "../../src/client/chunks/whole-chunks.ts";
 import { checksumOf } from "../../src/core/base/checksum.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { DOWNLOAD_PIECE_BYTES, MIB } from "../../src/core/limits.ts";
-import { BLOCK_BYTES_MAX, RANGE_REQUEST_BYTES_MAX } from "../../src/core/wire/blocks.ts";
+import { BLOCK_BYTES_MAX } from "../../src/core/wire/blocks.ts";
 import { extentsOf } from "../../src/core/wire/extents.ts";
 import { BlockReads } from "../../src/datanode/chunks/block-reads.ts";
 import { ANYONE, testCluster } from "./fakes.ts";
@@ -74,11 +74,8 @@ function served({ rangeBytesMax = Number.POSITIVE_INFINITY, damaged = 0, memoryB
   return { runtime, seen, memory, begin, read: async (...range) => await (await begin(...range)).finish() };
 }
 
-test.each([
-  ["this version", Number.POSITIVE_INFINITY],
-  ["version 0.3", RANGE_REQUEST_BYTES_MAX],
-])("a range of 8 MiB moves about its own size from a DataNode of %s", async (_, rangeBytesMax) => {
-  const { seen, read } = served({ rangeBytesMax });
+test("a range of 8 MiB moves about its own size", async () => {
+  const { seen, read } = served();
   await read(BYTES.length - 8 * MIB);
   expect(seen).toMatchObject({ wholeChunks: 0, longestDiskRead: MIB });
   expect(seen.sentBytes).toBeWithin(8 * MIB, 8 * MIB + 10 * BLOCK_BYTES_MAX);

@@ -180,23 +180,14 @@ describe.if(LONG)("objects with a client's key", () => {
     await expectReadable(restored, B);
   });
 
-  test("a mirror carries them once its store is upgraded, and follows a change of the key", async () => {
+  test("a mirror carries them, and follows a change of the key", async () => {
     await using other = await startCluster(ONE_NODE);
     const { endpoint, accessKey, secretKey } = gateway.ready;
     const env = { ...other.env, AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey };
     await using _ = spawnServer([builtBinary(), "mirror", `${endpoint}/data`], { env });
-    const status = () => other.run(["mirror", "status", "data"]);
-    await until(
-      async () => /small.*SSE-C.*qdfs upgrade-store/.test(String((await status()).stdout)),
-      "the status names the object",
-    );
-    expect(await other.rows(["mirror", "status", "data"])).toMatchObject([{ failedCount: 2 }]);
     const verify = () => runCommand(builtBinary(), ["mirror", "verify", "data"], { env });
-    expect((await verify()).exit).toBe(Exit.VIOLATION);
+    await until(async () => (await verify()).exit === Exit.DONE, "the mirror has copied everything");
     expect(await textOf(other, "/data/plain")).toBe("plain");
-    await other.ok(["upgrade-store"]);
-    await until(async () => (await other.rows(["mirror", "status", "data"]))[0].failedCount === 0, "the mirror has tried again");
-    expect((await verify()).exit).toBe(Exit.DONE);
     await using copy = await gatewayOf(other);
     await expectReadable(copy);
     await setKey(KEY_A, KEY_B);

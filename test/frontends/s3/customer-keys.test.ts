@@ -98,18 +98,7 @@ test("tags and deletions need no key, and do not mind one", async () => {
   expect(await outcome("DELETE", "/data/tagged", A)).toBe("204");
 });
 
-test("a key does not raise the store level, and counts only from a trusted proxy", async () => {
-  await using old = await ServedS3.start({ trustedProxies: ["127.0.0.1"] });
-  await old.send("PUT", "/data");
-  for (const [method, path] of [
-    ["PUT", "/data/a"],
-    ["POST", "/data/a?uploads"],
-  ]) {
-    const { outcome, xml } = await ask(old.as(old.gateway), method, path, A);
-    expect([outcome, xml.textOf("Message")]).toEqual(["400 InvalidRequest", expect.stringContaining("qdfs upgrade-store")]);
-  }
-  await expect(old.client.put("/a", SECRET, { headers: () => ({ [SEALED]: "x" }) })).rejects.toThrow("qdfs upgrade-store");
-  expect((await old.client.refreshMap()).storeLevel ?? 0).toBeLessThan(6);
+test("a key counts only from a trusted proxy", async () => {
   await using untrusting = await ServedS3.start();
   expect((await untrusting.send("PUT", "/data/a", "x", A)).xml.textOf("Message")).toContain("needs HTTPS");
 });
@@ -274,7 +263,7 @@ test("the console says why it cannot show an encrypted file, and archives the ot
   expect(entries).toEqual(["plain", expect.stringMatching(/"secret": .*SSE-C/)]);
 });
 
-test("an import carries encrypted objects whole once its store is upgraded, and follows a change of the key", async () => {
+test("an import carries encrypted objects whole, and follows a change of the key", async () => {
   await send("PUT", "/source");
   await send("PUT", "/source/plain", {}, "plain");
   await send("PUT", "/source/empty", A);
@@ -294,10 +283,8 @@ test("an import carries encrypted objects whole once its store is upgraded, and 
     return failures.sort();
   };
   const read = (path: string, headers = {}) => ask(target.as(target.gateway), "GET", path, headers);
-  expect(await run()).toEqual(["empty", "parts"].map((name) => expect.stringMatching(`${name}: .*SSE-C.*qdfs upgrade-store`)));
-  expect(String((await read("/copy/plain")).bytes)).toBe("plain");
-  await target.client.upgradeStore();
   expect(await run()).toEqual([]);
+  expect(String((await read("/copy/plain")).bytes)).toBe("plain");
   const second = await read("/copy/parts?partNumber=2", { ...A, ...CHECKSUMS });
   expect([second.bytes.equals(PARTS[1]), second.headers.get("x-amz-checksum-crc32")]).toEqual([true, crcOf(PARTS[1])]);
   expect([(await read("/copy/empty", A)).outcome, (await read("/copy/empty")).outcome]).toEqual(["200", "400 InvalidRequest"]);

@@ -88,7 +88,9 @@ test("there is no channel unless the server proves that it belongs to the token'
   await openAt(own, ours.ca);
   await expect(openAt(foreign, ours.ca)).rejects.toThrow("does not belong to the token's cluster");
   await expect(openAt(undefined, ours.ca)).rejects.toThrow("is open");
-  await expect(openAt({ ...own, tls: { ...own.tls, ca: "" } }, ours.ca)).rejects.toThrow("supplies no CA");
+  await expect(openAt({ ...own, tls: { ...own.tls, ca: "" } }, ours.ca)).rejects.toThrow(
+    "does not belong to the token's cluster",
+  );
   for (const gate of [
     { ...foreign, tls: { ...foreign.tls, ca: `${ours.ca}\n${other.ca}` } },
     { ...foreign, introduction: () => ({ former: ours.ca }) },
