@@ -3,6 +3,7 @@
  * xxhash.ts and tcp.ts replace the parts of Bun that the client uses.
  */
 
+import { refuseWiderMove } from "./frontends/iam/reach/wider-copy.ts";
 import { realRuntime } from "./adapters/runtime/runtime.ts";
 import { connect as connectClient, DEFAULT_ADDRESS as LOCAL_ADDRESS } from "./client/connect.ts";
 import { Client } from "./client/library-client.ts";
@@ -33,7 +34,8 @@ export async function connect(options: ConnectOptions = {}): Promise<Client> {
   warnOfUnknown("connect", options);
   await loadHashes();
   const runtime = realRuntime("quiet");
-  const client = withBucketRules(await connectClient(options, { usesPollSockets: false }), runtime);
+  const plain = await connectClient(options, { usesPollSockets: false });
+  const client = withBucketRules(plain, runtime, "write", undefined, (from, to) => refuseWiderMove(plain, runtime, from, to));
   const can = (question: AccessQuestion) => explainAccess(client, runtime, question);
   return new Client(client, Object.assign(new UserAdministration(client, runtime), { can }));
 }

@@ -1,6 +1,6 @@
 /**
- * A bucket with stored settings keeps its directory until it is deleted by name. Otherwise the settings would apply to later files
- * of a bucket that seems to be gone.
+ * A bucket with stored settings keeps its directory until it is deleted by name. Otherwise the settings would apply to later
+ * files of a bucket that seems to be gone.
  */
 import type { Client } from "../../client/client.ts";
 import { QdfsError } from "../../core/base/errors.ts";

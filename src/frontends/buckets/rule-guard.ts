@@ -41,11 +41,21 @@ const PURPOSES = {
 
 export type WritePurpose = keyof typeof PURPOSES;
 type Time = Pick<Runtime, "clock" | "timers">;
+type CheckMove = (from: Path, to: Path) => Promise<void>;
 type Warn = (warning: RuleWarning) => void;
 
-/** Returns a client that obeys the rules of buckets. `warn` is called once for each bucket and rule that a change bypassed. */
-export function withBucketRules(client: Client, runtime: Time, purpose: WritePurpose = "write", warn?: Warn): Client {
-  return client.guarded(new RuleGuard(client, runtime, purpose, warn));
+/**
+ * Returns a client that obeys the rules of buckets. `warn` is called once for each bucket and rule that a change bypassed.
+ * `checkMove` may refuse the move of a directory.
+ */
+export function withBucketRules(
+  client: Client,
+  runtime: Time,
+  purpose: WritePurpose = "write",
+  warn?: Warn,
+  checkMove?: CheckMove,
+): Client {
+  return client.guarded(new RuleGuard(client, runtime, purpose, warn, checkMove));
 }
 
 export function readOnlyRefusal(bucket: string): QdfsError {
@@ -68,6 +78,7 @@ class RuleGuard implements WriteGuard {
   readonly #client: Client;
   readonly #purpose: { readonly bypasses: readonly RuleWarning["rule"][]; readonly copiesOriginals: boolean };
   readonly #warn: Warn | undefined;
+  readonly #checkMove: CheckMove | undefined;
   readonly #rules: KnownRules;
   readonly #sizes: BucketSizes;
   readonly #estimates: RecentValues<{ usedBytes: number }>;
@@ -76,7 +87,8 @@ class RuleGuard implements WriteGuard {
   readonly #reservations = new BoundedCache<string, { reservedBytes: number; releasedBytes: number }>(BUCKETS_MAX);
   readonly #warned = new Set<string>();
 
-  constructor(client: Client, runtime: Time, purpose: WritePurpose, warn: Warn | undefined) {
+  constructor(client: Client, runtime: Time, purpose: WritePurpose, warn: Warn | undefined, checkMove: CheckMove | undefined) {
+    this.#checkMove = checkMove;
     this.#client = client;
     this.#purpose = PURPOSES[purpose];
     this.#warn = warn;
@@ -123,6 +135,7 @@ class RuleGuard implements WriteGuard {
   }
 
   async beforeDirectoryMove(from: Path, to: Path): Promise<void> {
+    await this.#checkMove?.(from, to);
     const bucket = bucketOf(markerOf(to));
     if (bucket === undefined) return;
     const check = await this.#begin(bucket, OPERATION_BUDGET_MS);

@@ -17,8 +17,7 @@ import { chunksOf } from "../../core/wire/extents.ts";
 import type { Version } from "../../core/wire/generated/messages.ts";
 import { bucketOf } from "../buckets/bucket-name.ts";
 import { checkBucketRename } from "../buckets/bucket-rename.ts";
-import { isBucketMarker } from "../buckets/emptied.ts";
-import { refuseWiderCopy, storedExposure } from "../iam/reach/wider-copy.ts";
+import { refuseWiderMove } from "../iam/reach/wider-copy.ts";
 import { commit } from "./commit.ts";
 import type { Entries } from "./entries.ts";
 import { MountError, mountErrorOf } from "./errors.ts";
@@ -129,10 +128,7 @@ class Renaming {
     const isDirectory = type === "directory";
     const warning = isDirectory ? await checkBucketRename(ports.client, this.#fromPath) : undefined;
     const [from, to] = isDirectory ? [markerOf(this.#fromPath), markerOf(this.#toPath)] : [this.#fromPath, this.#toPath];
-    if (isBucketMarker(from))
-      await refuseWiderCopy(await storedExposure(ports.client, ports.runtime, to), () =>
-        storedExposure(ports.client, ports.runtime, from),
-      );
+    if (isDirectory) await refuseWiderMove(ports.client, ports.runtime, from, to);
     const isEntering = bucketOf(from) !== bucketOf(to);
     const { quotaBytes, objectLock, versioned = [] } = ((isEntering || isDirectory) && (await buckets.of(to))) || {};
     if ((quotaBytes !== undefined && (isEntering || versioned.length > 0)) || (isDirectory && objectLock?.mode !== undefined))

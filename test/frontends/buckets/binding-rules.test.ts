@@ -207,3 +207,17 @@ test("unreadable settings stop only S3 and a writer that has seen a binding rule
   expect((await served.s3.send("PUT", "/damaged/b", CONTENT)).status).toBeGreaterThanOrEqual(500);
   expect((await (await open()).put("/damaged/b", CONTENT)).warnings).toMatchObject([{ rule: "unreadableSettings" }]);
 });
+
+test("the library and a mount neither remove the directory of a bucket, nor move a private bucket into a public one", async () => {
+  await served.buckets.create("site", "", false, { publicRead: true });
+  await put("/secrets/a");
+  const client = await open();
+  await expect(client.remove("/site/")).rejects.toMatchObject({ code: "NOT_ALLOWED" });
+  await expect(client.moveDirectory("/secrets", "/site/secrets")).rejects.toMatchObject({ code: "NOT_ALLOWED" });
+  const mounted = await mountOn(served, { name: "a", client: admin }, { root: "/", timeoutMs: 60_000 });
+  const errnos = [await errnoOf(mounted.rmdir("site")), await errnoOf(mounted.rename("secrets", "site"))];
+  await mounted.kernel.idle();
+  await mounted.files.stop();
+  expect(errnos).toEqual(["EPERM", "EPERM"]);
+  expect((await admin.names("/site/")).entries.map(({ name }) => name)).toEqual(["/site/"]);
+});

@@ -86,8 +86,8 @@ export async function changeBucket(request: UncheckedRequest, name: string): Pro
 }
 
 /**
- * As in S3, deleting a bucket that has a policy requires the right to remove that policy. `own` is the console's own access, which
- * only ends the grants of the bucket.
+ * As in S3, deleting a bucket that has a policy requires the right to remove that policy. `own` is the console's own access,
+ * which only ends the grants of the bucket.
  */
 export async function removeBucket(request: ConsoleRequest, name: string, own: ConsoleRequest): Promise<object> {
   const authorizer = request.rights.authorizerFor(onBucket("DeleteBucket", name));

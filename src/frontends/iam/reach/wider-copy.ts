@@ -2,6 +2,8 @@
  * The check that everything makes before it copies a bucket: whether requests without a key could read or list more at the target
  * than at the source. When in doubt, the source counts as private and the target as public.
  */
+import { markerOf } from "../../../core/base/register-name.ts";
+import { isBucketMarker } from "../../buckets/emptied.ts";
 import { isDeepStrictEqual } from "node:util";
 import type { Client } from "../../../client/client.ts";
 import { codeOf, QdfsError } from "../../../core/base/errors.ts";
@@ -86,8 +88,15 @@ export async function refuseWiderCopy(target: Exposure, source: () => Promise<Ex
   const why = `it lets anybody ${andList(opened)} objects that are not known to be public at the source`;
   throw new QdfsError("NOT_ALLOWED", `nothing was copied into the bucket ${bucket}, because ${why}`, {
     bucket,
-    hint: `choose another target, make the bucket private with \`${close}\`, or add --accept-wider-access`,
+    hint: `choose another target, make the bucket private with \`${close}\`, or give the command --accept-wider-access`,
   });
+}
+
+/** For a mount and the library, which take no flag. Only a whole bucket is checked. @throws QdfsError NOT_ALLOWED */
+export async function refuseWiderMove(client: Client, runtime: Time, from: Path, to: Path): Promise<void> {
+  if (!isBucketMarker(markerOf(from))) return;
+  const target = await storedExposure(client, runtime, markerOf(to));
+  await refuseWiderCopy(target, () => storedExposure(client, runtime, markerOf(from)));
 }
 
 /** The statements about this ability that may apply to one of the objects. */
