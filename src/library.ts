@@ -3,7 +3,6 @@
  * xxhash.ts and tcp.ts replace the parts of Bun that the client uses.
  */
 
-import { refuseWiderMove } from "./frontends/iam/reach/wider-copy.ts";
 import { realRuntime } from "./adapters/runtime/runtime.ts";
 import { connect as connectClient, DEFAULT_ADDRESS as LOCAL_ADDRESS } from "./client/connect.ts";
 import { Client } from "./client/library-client.ts";
@@ -13,6 +12,7 @@ import type { AccessQuestion } from "./client/user-types.ts";
 import { QdfsError } from "./core/base/errors.ts";
 import { loadHashes } from "./core/base/xxhash.ts";
 import { withBucketRules } from "./frontends/buckets/rule-guard.ts";
+import { refuseWiderMove } from "./frontends/iam/reach/wider-copy.ts";
 import { UserAdministration } from "./frontends/iam/users/administration.ts";
 import { explainAccess } from "./frontends/s3/gateway/explain.ts";
 

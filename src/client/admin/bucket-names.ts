@@ -21,7 +21,6 @@ export async function bucketNames({
 }: ReadPorts & { readonly servers: ControlServers }): Promise<readonly string[]> {
   const found = new Set<string>();
   const nodes = holder.map.nodes.filter((node) => !isGone(node));
-  const enough = Promise.withResolvers<unknown>();
   let unanswered = nodes.length;
   const collect = async ({ grpc }: Node): Promise<void> => {
     for (let after: string | undefined = ""; after !== undefined; ) {
@@ -30,9 +29,11 @@ export async function bucketNames({
       after = page.more ? page.names.at(-1) : undefined;
     }
     unanswered -= 1;
-    if (unanswered < holder.map.policy.w) enough.resolve(undefined);
   };
-  Promise.all(nodes.map((node) => collect(node).catch(ignoreFailure))).then(enough.resolve, enough.reject);
-  await withTimeout(runtime.timers, TIMEOUT_MS, enough.promise);
+  const enough = new Promise<unknown>((resolve, reject) => {
+    const check = (): unknown => unanswered < holder.map.policy.w && resolve(undefined);
+    Promise.all(nodes.map((node) => collect(node).then(check, ignoreFailure))).then(resolve, reject);
+  });
+  await withTimeout(runtime.timers, TIMEOUT_MS, enough);
   return [...found];
 }

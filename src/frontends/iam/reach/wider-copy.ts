@@ -2,17 +2,18 @@
  * The check that everything makes before it copies a bucket: whether requests without a key could read or list more at the target
  * than at the source. When in doubt, the source counts as private and the target as public.
  */
-import { markerOf } from "../../../core/base/register-name.ts";
-import { isBucketMarker } from "../../buckets/emptied.ts";
+
 import { isDeepStrictEqual } from "node:util";
 import type { Client } from "../../../client/client.ts";
 import { codeOf, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
+import { markerOf } from "../../../core/base/register-name.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { andList } from "../../../core/base/text.ts";
 import { aclsInForce, type BucketSettings, decodeSettings } from "../../../core/bucket-settings/settings.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { Buckets } from "../../buckets/buckets.ts";
+import { isBucketMarker } from "../../buckets/emptied.ts";
 import { allowsAnonymous, bindsCaller, isPublic } from "../policy/decide.ts";
 import { parsePolicy, type Statement } from "../policy/parse.ts";
 import { matches, matchesAllBelow, mayMatchBelow } from "../policy/pattern.ts";
