@@ -110,7 +110,7 @@ async function purgeOnce(
   const replies = new Map<NodeNumber, PurgeReply>();
   const absent = new Map<NodeNumber, string>();
   for (const step of steps) {
-    const needsOldNames = scope.prefix !== "/" && replies.values().some(({ mayHaveOldNames }) => mayHaveOldNames);
+    const needsOldNames = scope.prefix !== "/" && [...replies.values()].some(({ mayHaveOldNames }) => mayHaveOldNames);
     if (step === PurgeStep.OLD_NAMES && !needsOldNames) continue;
     const request = { ...scope, id, step, absent: [...absent.keys()] };
     const working = new Set(nodes.filter((node) => !absent.has(node)));

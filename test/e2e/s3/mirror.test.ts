@@ -58,7 +58,7 @@ async function qdfsSource(stack: AsyncDisposableStack, binary = builtBinary()) {
   const cluster = stack.use(await startCluster({ ...ONE_NODE, binary, superFlags: ["--secure"], wait: false }));
   await cluster.ok(["ls", "/", "--wait", "3m"]);
   const [{ token }] = await cluster.rows(["token", "create", "--role", "gateway"]);
-  const [writer] = await cluster.rows(["token", "create", "--s3", "--role", "writer"]);
+  const [writer] = await cluster.rows(["token", "create", "--s3", "--role", "writer", "--policies"]);
   const [reader] = await cluster.rows(["token", "create", "--s3", "--role", "reader"]);
   const { endpoint } = stack.use(await S3Gateway.start(cluster, { QDFS_SUPERNODE: token })).ready;
   const restart = async () => {
