@@ -148,12 +148,6 @@ export const DIRECT_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   },
   ...disabledGuards("src/datanode/stripes/writer-stripes.ts", FINGERPRINTS_TEST, [
     [
-      "fingerprints are used below store level 6 (P68)",
-      ' && hasFeature(maps.map, "fingerprintedStripes")',
-      "",
-      "below store level",
-    ],
-    [
       "a check that the scrub has begun takes a result of fingerprints (P68)",
       "!stripe.parityChecked && ",
       "",

@@ -102,8 +102,8 @@ export const SHARD_BUGS: readonly UnitTestBug[] = [
     ["a writer's stripe is acknowledged while the chunk is being dropped", "if (attempt.isVoid)", "if (false)"],
     [
       "a writer's stripe is acknowledged although a shard is missing",
-      'if (!answers.every((answer) => answer === "held"))',
-      "if (false)",
+      "if (answers === undefined) throw notRecorded(chunk, NOT_VOUCHED);",
+      "if (answers === undefined) return;",
     ],
     [
       "a writer's stripe is acknowledged although it was not recorded",

@@ -41,8 +41,8 @@ export const VERSION_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "src/datanode/garbage/expiry/tombstone-collector.ts",
-        find: 'hasFeature(maps.map, "versioning") && (await coordinator.keeps(path, head))',
-        replace: "false",
+        find: "if (await coordinator.keeps(path, head)) {",
+        replace: "if (false) {",
       },
     ],
     recipe: "versions",

@@ -9,10 +9,10 @@ import { WebSocketSessionDialer } from "../../../src/adapters/transport/http/web
 import { messageOf } from "../../../src/core/base/errors.ts";
 import { otherLevelIn, STORE_LEVEL } from "../../../src/core/cluster/levels/store-level.ts";
 import { askMachine } from "../../../src/host/supervisor/machines/machine-port.ts";
-import { PlainClient } from "../../e2e/plain-client.ts";
 import { until } from "../../support/patience.ts";
 import { MAP } from "../conformance/sample-map.ts";
 import { readOf, serviceOf, TestCounter } from "../conformance/session.ts";
+import { StandardClient } from "./standard-client.ts";
 
 const [OLDER, NEWER] = [STORE_LEVEL - 1, STORE_LEVEL + 1];
 const CHUNK = "0123456789abcdef-0";
@@ -130,8 +130,11 @@ test("a server that does not know the path counts as older, and its chunks do no
 
 test("over gRPC, any program may ask for the map, but no server can join", async () => {
   const server = new GrpcServer(runtime, { host: "127.0.0.1", port: 0, control: controlOf(STORE_LEVEL) });
-  using client = new PlainClient(await server.start());
-  closing.push(() => server.stop());
+  const client = new StandardClient(await server.start());
+  closing.push(
+    () => server.stop(),
+    () => client.close(),
+  );
   expect((await client.unary("/qdfs.v1.Cluster/GetMap", Buffer.of())).length).toBeGreaterThan(0);
   expect(await client.unary("/qdfs.v1.SuperNode/Join", Buffer.of()).catch(messageOf)).toContain("runs a newer qdfs");
 });
