@@ -47,7 +47,6 @@ test("a server can get each of its flags from a parent process", () => {
       "--supervised-nodes",
       "--served-data",
       "--unserved-data",
-      "--https-problem",
       ...(Server === SuperNodeCommand
         ? ["--beside", "--existing", "--grow-to", "--lost-node", "--moved", "--server-defaults", "--witness"]
         : ["--held"]),

@@ -72,7 +72,7 @@ test("a directory that cannot be entered is refused if it was named, and reporte
     process.chdir(${JSON.stringify(home)});
     if (process.getuid() === 0) process.setuid(65534);
     console.log(findCertificates({}, {}, ".").notices[0]);
-    console.log(findCertificates({ configDir: ".minio" }, {}, ".").problem.optOut);
+    try { findCertificates({ configDir: ".minio" }, {}, "."); } catch (error) { console.log(error.message.split(", ").at(-1)); }
     try { findCertificates({ certsDir: ".minio/certs" }, {}, "."); } catch (error) { console.log(error.code); }`;
   const { stdout } = await runCommand(process.execPath, ["--eval", script]);
   expect(String(stdout)).toBe(

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
-import { readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { chmodSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { protectSecretFile } from "../../src/cli/machines/machine-flags.ts";
 import { secretsFileFor, writeSecrets } from "../../src/cli/serve/secrets-file.ts";
 import { temporaryDirs } from "../support/temporary-dirs.ts";
 
@@ -35,4 +36,12 @@ test("the secrets of an encrypted store stay off its disk, also if the user has 
     expect([file.startsWith(unusable), statSync(dirname(file)).mode & 0o777]).toEqual([false, 0o700]);
     rmSync(dirname(file), { recursive: true });
   }
+});
+
+test("a start closes the file of the cluster secret to other users, and leaves a private one alone", () => {
+  const file = join(temporaryDir(), "secret");
+  writeFileSync(file, "");
+  chmodSync(file, 0o644);
+  expect(protectSecretFile(file, true)).toEqual([expect.stringContaining("can no longer read")]);
+  expect([statSync(file).mode & 0o777, protectSecretFile(file, true)]).toEqual([0o640, []]);
 });

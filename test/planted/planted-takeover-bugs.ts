@@ -9,7 +9,7 @@ export const TAKEOVER_BUGS: readonly UnitTestBug[] = [
     ["a store chooses its port at every start", "chosen !== undefined", "false", "chosen port"],
   ]),
   ...disabledGuards("src/cli/serve/minio-certs.ts", "test/cli/start-settings.test.ts", [
-    ["required HTTPS falls back to HTTP", "!hasServedHttps", "true", "this release"],
+    ["required HTTPS falls back to HTTP", "if (problem !== undefined) throw", "if (false) throw", "a start with"],
   ]),
   ...disabledGuards("src/cli/machines/stray-words.ts", "test/cli/stray-words.test.ts", [
     ["a comment hides a disk with data", "candidates.length === 0", "true", "stays a disk"],

@@ -1,6 +1,6 @@
 /** Turns the flags of `qdfs server` with a list into the settings of this machine. */
 import { lookup } from "node:dns/promises";
-import { existsSync, statSync } from "node:fs";
+import { chmodSync, existsSync, statSync } from "node:fs";
 import { isIP } from "node:net";
 import { hostname } from "node:os";
 import { realRuntime } from "../../adapters/runtime/runtime.ts";
@@ -78,12 +78,23 @@ export function secretReader(file: string | undefined): () => string | undefined
   };
 }
 
-/** What the operator should know about the secret's file. `isNew`: this machine has yet to join a cluster. */
-export function secretFileNotices(file: string | undefined, isNew: boolean): readonly string[] {
+/**
+ * Closes the secret's file to other users, and returns what the operator should know about it. `isNew`: this machine has yet to
+ * join a cluster.
+ */
+export function protectSecretFile(file: string | undefined, isNew: boolean): readonly string[] {
   if (file === undefined) return [];
   if (!existsSync(file)) return isNew ? [`there is no cluster secret, because ${file} does not exist or cannot be reached`] : [];
-  if ((statSync(file).mode & 0o004) === 0) return [];
-  return [`whoever can read the cluster secret controls the cluster, so restrict its file: ${shellCommand`chmod o-r ${file}`}`];
+  const stat = statSync(file);
+  if ((stat.mode & 0o004) === 0 || !stat.isFile()) return [];
+  const why = "whoever can read the cluster secret controls the cluster";
+  try {
+    chmodSync(file, stat.mode & 0o770);
+    return [`${why}, so other users can no longer read ${file}`];
+  } catch {
+    // A refusal would stop containers, whose secrets are mounted read-only with this mode.
+    return [`${why}, so restrict its file: ${shellCommand`chmod o-r ${file}`}`];
+  }
 }
 
 export interface ClusterShape {

@@ -11,7 +11,6 @@ import type { SetStorageRequest } from "../../core/wire/generated/messages.ts";
 import type { VolumeFlags } from "../../host/minio/volume.ts";
 import { provisionStorage } from "../../host/provisioning/redundancy.ts";
 import { sourceOf } from "../../host/provisioning/server-start.ts";
-import { haveServedHttps } from "../../host/supervisor/https-note.ts";
 import { MACHINE_PORT_OFFSET } from "../../host/supervisor/machine-route.ts";
 import type { Directory } from "../../host/supervisor/machines/directories.ts";
 import { DiskHelper } from "../../host/supervisor/machines/disk-helper.ts";
@@ -57,7 +56,7 @@ import {
   findThisMachine,
   listenHostOf,
   requireSeparatePorts,
-  secretFileNotices,
+  protectSecretFile,
   secretReader,
 } from "./machine-flags.ts";
 import { openTakeover, planMove, removeMinioFiles } from "./minio-drives.ts";
@@ -78,8 +77,6 @@ export interface MachineCommand {
   /** The parity that MinIO's variable asks for. */
   readonly parity: number | undefined;
   readonly childArguments: ChildArguments;
-  /** Called with whether the last start served HTTPS. It may refuse this start. */
-  readonly checkHttps: (wasHttps: boolean) => void;
   /** Called with the URL of the S3 port. */
   readonly onEndpoint: (endpoint: string) => void;
 }
@@ -155,7 +152,6 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   await reserveRange(port);
   await awaitDisks(disks, owner, port + MACHINE_PORT_OFFSET, log);
   refuseStrayWords(command.volumes, disks.directories); // The store may be on a disk that was mounted late.
-  command.checkHttps(haveServedHttps(disks.directories));
   const takeover = begun ?? (await openTakeover(disks.directories, list, minioFlags, output));
   const move =
     takeover?.volume.isDone === false ? planMove(takeover.volume.roots, shape, flags.quorum !== undefined, output) : undefined;
@@ -174,7 +170,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     );
   };
   const isNew = disks.directories.every(({ record }) => record === undefined);
-  for (const notice of secretFileNotices(flags.clusterSecretFile, isNew)) say(notice);
+  for (const notice of protectSecretFile(flags.clusterSecretFile, isNew)) say(notice);
   const machine: Machine = new Machine({
     list,
     own,

@@ -12,7 +12,6 @@ import { lineageErrorIn } from "../../core/cluster/map/lineage.ts";
 import { hasSeveral } from "../../core/cluster/map/supernodes.ts";
 import { type ClusterMap, SecurityMode } from "../../core/wire/generated/messages.ts";
 import type { ReadyLine } from "../../host/supervisor/child-protocol.ts";
-import { noteHttps } from "../../host/supervisor/https-note.ts";
 import { chooseNetwork, type WantedNetwork } from "../../host/supervisor/own-network.ts";
 import { noteOwnToken } from "../../host/supervisor/own-token.ts";
 import type { Servers } from "../../host/supervisor/servers.ts";
@@ -71,10 +70,6 @@ export class DirectoryServers implements Servers {
     throw new QdfsError("DATA_DIR_UNUSABLE", `all servers have exited, because they can no longer use ${dataDir}`, {
       hint: "put the directory back, and run this command again. Without the directory, it creates a new, empty cluster",
     });
-  }
-
-  async noteHttps(isHttps: boolean): Promise<void> {
-    noteHttps(this.#output, this.#options.dataDir, isHttps);
   }
 
   async stop(): Promise<void> {

@@ -24,17 +24,15 @@ export interface Certificates {
   readonly certificate: Certificate | undefined;
   readonly authoritiesDir: string;
   readonly notices: readonly string[];
-  /** Set if the server speaks plain HTTP although its settings may ask for HTTPS. See `refuseDowngrade`. */
-  readonly problem?: HttpsProblem;
 }
 
-export interface HttpsProblem {
+interface HttpsProblem {
   readonly error: QdfsError;
   /** The change of the settings that chooses plain HTTP. */
   readonly optOut: string;
 }
 
-/** @throws QdfsError LOCAL_FILE: --certs-dir cannot be read, or MinIO's directory has only one of the two files */
+/** @throws QdfsError BAD_USAGE, LOCAL_FILE: the settings may ask for HTTPS, but no certificate can be read */
 export function findCertificates(
   { tlsCert, tlsKey, certsDir, configDir }: CertificateFlags,
   minio: Pick<MinioSettings, "scheme" | "schemeProblem" | "certsDir">,
@@ -60,7 +58,7 @@ export function findCertificates(
   }
   const why = `public.crt and private.key are not in ${searched.join(" or ")}`;
   problem ??= findSchemeProblem(minio, why);
-  if (problem !== undefined) return { certificate: undefined, authoritiesDir, notices: [], problem };
+  if (problem !== undefined) throw refusalOf(problem);
   // MinIO creates this directory with mode 700 even without a certificate, so it is no reason to refuse the start.
   if (!isUsualSearched && existsSync(usual))
     return { certificate: undefined, authoritiesDir, notices: [`serving plain HTTP, because this user cannot enter ${usual}`] };
@@ -87,16 +85,8 @@ function findSchemeProblem(
   return { error: new QdfsError("BAD_USAGE", message, { hint }), optOut: SET_HTTP };
 }
 
-/** The text of the warning at the start, and in `qdfs doctor`. */
-export function describeHttpsProblem({ error, optOut }: HttpsProblem): string {
-  return `${messageOf(error)}. If plain HTTP is intended, as behind a proxy, ${optOut}`;
-}
-
-/** A store that has served HTTPS has probably lost its certificate by accident. @throws QdfsError BAD_USAGE, LOCAL_FILE */
-export function refuseDowngrade(problem: HttpsProblem | undefined, hasServedHttps: boolean): void {
-  if (problem === undefined || !hasServedHttps) return;
-  const message = `this store served HTTPS at its last start, but has no certificate now: ${describeHttpsProblem(problem)}`;
-  throw new QdfsError(problem.error.code, message, problem.error.details);
+function refusalOf({ error, optOut }: HttpsProblem): QdfsError {
+  return new QdfsError(error.code, `${messageOf(error)}. If plain HTTP is intended, as behind a proxy, ${optOut}`, error.details);
 }
 
 function findCertificateIn(directory: string): Certificate | undefined {

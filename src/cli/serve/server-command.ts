@@ -100,8 +100,6 @@ export abstract class ServerCommand extends ServiceCommand {
   /** `qdfs server` sets these if its settings name a second data directory. */
   readonly servedData = Option.String("--served-data", { hidden: true });
   readonly unservedData = Option.String("--unserved-data", { hidden: true });
-  /** `qdfs server` sets this if it serves plain HTTP although its settings may ask for HTTPS. */
-  readonly httpsProblem = Option.String("--https-problem", { hidden: true });
   #page: ServedPage | undefined;
 
   /** How this server was started. The doctor chooses the commands that it suggests by this. @throws QdfsError BAD_USAGE */
@@ -114,7 +112,6 @@ export abstract class ServerCommand extends ServiceCommand {
       supervisedNodes,
       servedData,
       unservedData,
-      httpsProblem: this.httpsProblem ?? "",
       storeData,
       storeCommand: this.storeCommand ?? "",
       storeNodes: parseCount(this.storeNodes ?? "0", "--store-nodes", 0, NODES_MAX),

@@ -70,7 +70,6 @@ export async function supervise(store: Store): Promise<Exit> {
     await store.beforeServing?.(cluster());
     const opened = await front?.open(() => store.onWaiting?.());
     signal.throwIfAborted();
-    if (opened !== undefined) await servers.noteHttps(wanted?.s3.tls !== undefined);
     await mirror?.start(servers.address);
     await backup?.start(() => servers.address);
     await report.ready(servers, await store.summarize(opened !== undefined), opened);

@@ -17,7 +17,7 @@ export function httpsFindings({ gatewayPorts = [], wallMs, map }: Observations):
   const renewal = [wayOf(map) === "chart" ? RENEW_SECRET : RENEW];
   // A web console has the certificate of its gateway.
   const certificates = runningGateways(gatewayPorts).flatMap((port) => certificateFinding(port, wallMs, renewal) ?? []);
-  return [...certificates, ...missingCertificate(map), ...plainHttp(map, latestReports(gatewayPorts))];
+  return [...certificates, ...plainHttp(map, latestReports(gatewayPorts))];
 }
 
 /** The S3 ports that were reported recently. */
@@ -42,12 +42,6 @@ function certificateFinding(port: GatewayPort, nowMs: number, fix: readonly stri
   }
   if (leftMs >= Math.min(CERTIFICATE_ENDS_MS, (validUntilMs - validFromMs) / 5)) return undefined;
   return finding("certificate-ends", "warning", `${subject} expires in ${formatDuration(leftMs)}`, { fix });
-}
-
-function missingCertificate({ launch }: ObservedMap): readonly DoctorFinding[] {
-  if (!launch?.httpsProblem) return [];
-  const fix = ["# provide a readable public.crt and private.key, or change the setting; then restart the server"];
-  return [finding("certificate-missing", "warning", `a server uses plain HTTP: ${launch.httpsProblem}`, { fix })];
 }
 
 /** This is only a note, because a reverse proxy may provide TLS. */

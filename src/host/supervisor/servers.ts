@@ -10,8 +10,6 @@ export interface Servers {
   readonly opened: Promise<void>;
   /** Starts the servers, and keeps them running. It may never resolve. @throws QdfsError why the machine cannot go on */
   run(): Promise<void>;
-  /** Records whether this start serves HTTPS. */
-  noteHttps(isHttps: boolean): Promise<void>;
   stop(): Promise<void>;
   kill(): void;
 }

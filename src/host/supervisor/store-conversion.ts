@@ -16,7 +16,6 @@ import { andList } from "../../core/base/text.ts";
 import { formatSize } from "../../core/base/units.ts";
 import { isVolumeEntry } from "../../core/base/volume-entries.ts";
 import { CLUSTER_DIRECTORY, readMoveRecord, SYSTEM } from "../minio/migration-record.ts";
-import { SERVED_HTTPS } from "./https-note.ts";
 import { LOCAL_MACHINE, parseMachineList } from "./machines/machine-list.ts";
 import { hasSealedRecord, type MachineRecord, readMachineRecord, writeMachineRecord } from "./machines/machine-record.ts";
 import { serverDirectoriesIn } from "./server-directories.ts";
@@ -37,7 +36,7 @@ const KNOWN_FILES: readonly string[] = [
   GENERATED_SECRETS,
   NODE_COUNT,
   CHOSEN_PORT,
-  SERVED_HTTPS,
+  "served_https",
   "moved.json",
 ];
 

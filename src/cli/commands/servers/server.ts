@@ -7,7 +7,6 @@ import { unservedDirectory } from "../../../core/doctor/unserved-directory.ts";
 import { hasMinioObjects } from "../../../host/minio/bare-objects.ts";
 import { isMinioVolume } from "../../../host/minio/migration-record.ts";
 import { noteAddress } from "../../../host/supervisor/address-note.ts";
-import { hasServedHttps } from "../../../host/supervisor/https-note.ts";
 import { clusterOptions } from "../../flags/cluster-flags.ts";
 import { compatOption } from "../../flags/compat-flag.ts";
 import { ALL_ADDRESSES, DEFAULTS } from "../../flags/defaults.ts";
@@ -21,7 +20,7 @@ import {
 } from "../../flags/prepare-flags.ts";
 import { retentionFlagsOfMove } from "../../flags/retention-flags.ts";
 import type { Output } from "../../output/output.ts";
-import { describeHttpsProblem, findCertificates, refuseDowngrade } from "../../serve/minio-certs.ts";
+import { findCertificates } from "../../serve/minio-certs.ts";
 import { encryptionOfDirectory, warnAboutEncryption } from "../../serve/minio-encryption.ts";
 import {
   bucketDirectories,
@@ -107,7 +106,7 @@ export class MinioServerCommand extends UpCommand {
   readonly configDir = Option.String("-C,--config-dir", { description: "DIR the same as --certs-dir DIR/certs" });
   readonly webhookFormat = Option.String("--webhook-format", {
     description:
-      "minio|aws the event format for the webhooks of MINIO_NOTIFY_WEBHOOK_*; the cluster remembers it (default: minio, or aws if qdfs 0.4.0 served them)",
+      "minio|aws the event format for the webhooks of MINIO_NOTIFY_WEBHOOK_*; the cluster remembers it (default: as before, initially minio)",
   });
   readonly compat = compatOption();
   /** MinIO's --anonymous has no effect here, because a key that the user supplied is never printed. */
@@ -130,8 +129,6 @@ export class MinioServerCommand extends UpCommand {
   /** These are passed on to the servers as flags, so that the doctor learns of a directory that is not served. */
   servedData: string | undefined;
   unservedData: string | undefined;
-  /** This is passed on in the same way. */
-  httpsProblem: string | undefined;
   override port = Option.String("--port", AUTO_PORT, {
     description: `PORT port of the first SuperNode; 0: free ports for all (default: ${DEFAULTS.supernode.port}, or a higher one if that is in use at the first start of a single directory)`,
   });
@@ -163,13 +160,7 @@ export class MinioServerCommand extends UpCommand {
     const s3 = parseListenAddress(this.address ?? minio.address, "--address");
     const page = parseListenAddress(this.consoleAddress ?? minio.consoleAddress, "--console-address");
     const volumes = await this.volumesOf(minio, output);
-    const { certificate, authoritiesDir, notices: tlsNotices, problem } = findCertificates(this, minio, homeDirectory());
-    this.httpsProblem = problem && describeHttpsProblem(problem);
-    const checkHttps = (wasHttps: boolean): void => {
-      refuseDowngrade(problem, wasHttps);
-      const { httpsProblem } = this;
-      if (httpsProblem !== undefined) output.warning(`warning: serving plain HTTP: ${httpsProblem}`, { httpsProblem });
-    };
+    const { certificate, authoritiesDir, notices: tlsNotices } = findCertificates(this, minio, homeDirectory());
     const notices = [...minio.notices, ...tlsNotices, ...((givenKey(this) ?? minioKey()) ? [] : [NO_DEFAULT_KEY])];
     if (existsSync(authoritiesDir)) {
       const { trustAuthoritiesIn } = await import("../../../host/local/authorities.ts");
@@ -210,7 +201,6 @@ export class MinioServerCommand extends UpCommand {
         parity: minio.parity,
         childArguments,
         onEndpoint,
-        checkHttps,
       });
     }
     const [data] = volumes;
@@ -218,7 +208,6 @@ export class MinioServerCommand extends UpCommand {
     if (this.machine !== undefined)
       throw new QdfsError("BAD_USAGE", "--machine needs a list of URLs, as in http://node{1...3}/data");
     if (data !== undefined && !this.temp) await this.awaitDisk(output, data);
-    checkHttps(data !== undefined && hasServedHttps(data));
     requirePreparedFlags(data, { ...this, kmsVariable: minio.kms?.variable });
     const encryption = await encryptionOfDirectory(this, minio.kms, data);
     const takeover = await this.takeoverOf(data, minio.kms?.key, output);

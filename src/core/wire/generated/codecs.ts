@@ -3501,7 +3501,7 @@ function writeMapReply(w: DirectWriter, m: Message): void {
   if (m.endpoint != null) { w.uint32(322).fork(); writeS3Endpoint(w, m.endpoint); w.ldelim(); }
 }
 function readLaunch(r: StrictReader, outer: number): Message {
-  const m: Message = { listed: false, unit: "", supervisedNodes: 0, unservedData: "", servedData: "", storeData: "", storeCommand: "", storeNodes: 0, helmRelease: "", beside: "", httpsProblem: "", isExposed: false };
+  const m: Message = { listed: false, unit: "", supervisedNodes: 0, unservedData: "", servedData: "", storeData: "", storeCommand: "", storeNodes: 0, helmRelease: "", beside: "", isExposed: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3515,7 +3515,6 @@ function readLaunch(r: StrictReader, outer: number): Message {
       case 64: m.storeNodes = r.uint32(); break;
       case 74: m.helmRelease = r.string(); break;
       case 82: m.beside = r.string(); break;
-      case 90: m.httpsProblem = r.string(); break;
       case 96: m.isExposed = r.bool(); break;
       default: r.skip(tag);
     }
@@ -3534,7 +3533,6 @@ function writeLaunch(w: DirectWriter, m: Message): void {
   if (m.storeNodes != null) w.uint32(64).uint32(m.storeNodes);
   if (m.helmRelease != null) w.uint32(74).string(m.helmRelease);
   if (m.beside != null) w.uint32(82).string(m.beside);
-  if (m.httpsProblem != null) w.uint32(90).string(m.httpsProblem);
   if (m.isExposed != null) w.uint32(96).bool(m.isExposed);
 }
 function readLastSeen(r: StrictReader, outer: number): Message {

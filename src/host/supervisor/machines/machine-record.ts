@@ -42,8 +42,6 @@ const StoredRecord = v.object({
   furtherOn: v.optional(v.record(v.string(), v.string())),
   /** The --port under which the map has last named several SuperNodes of this machine. With another one, they all move. */
   mappedPort: v.optional(Count),
-  /** Whether the last start served S3 over HTTPS. */
-  servedHttps: v.optional(v.boolean()),
   /** The default number of copies that the cluster has reached. A list that allows more makes the cluster grow. */
   copies: Count,
   /** True until all machines of a new cluster have joined. */

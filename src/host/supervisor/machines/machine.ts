@@ -61,12 +61,6 @@ export class Machine implements Servers {
     return this.record?.token ?? "";
   }
 
-  async noteHttps(servedHttps: boolean): Promise<void> {
-    if ((this.record?.servedHttps ?? false) === servedHttps) return;
-    this.#member?.state.update({ servedHttps });
-    await this.#member?.state.persist();
-  }
-
   get serving(): readonly ReadyLine[] {
     return this.#member?.servers.serving ?? [];
   }
