@@ -41,6 +41,7 @@ test("a server can get each of its flags from a parent process", () => {
     expect(help).toBeTrue();
     const hidden = [
       "--listed",
+      "--programs-only",
       "--store-command",
       "--store-data",
       "--store-nodes",

@@ -114,21 +114,19 @@ test("MinIO's flags may come before `server`", () => {
   expect(verbFirst([...flags, "server", "/data"])).toEqual(["server", ...flags, "/data"]);
 });
 
-test("without --host, the key in MinIO's variables replaces nothing, and half a key does not stop the start", () => {
+test("the key in MinIO's variables is the root key with and without --host, and half a key is refused", () => {
   const wanted = (env, host?) => {
     Object.assign(process.env, env);
     try {
-      const { s3, extraKey } = frontOf({ bucket: [], webhook: [], host }, 0);
-      return [s3.key?.accessKey, extraKey?.accessKey ?? extraKey];
+      return frontOf({ bucket: [], webhook: [], host }, 0).s3.key?.accessKey;
     } finally {
       for (const name of Object.keys(env)) delete process.env[name];
     }
   };
   const root = { MINIO_ROOT_USER: "someone", MINIO_ROOT_PASSWORD: "some-secret" };
-  expect(wanted(root)).toEqual([undefined, "someone"]);
-  expect(wanted(root, "127.0.0.1")).toEqual(["someone", undefined]);
-  expect(wanted({ MINIO_ACCESS_KEY: "half" })).toEqual([undefined, expect.stringContaining("MINIO_SECRET_KEY is not set")]);
-  expect(wanted({ ...root, MINIO_API_ROOT_ACCESS: "off" })).toEqual([undefined, expect.stringContaining("cannot be honoured")]);
+  expect([wanted(root), wanted(root, "127.0.0.1")]).toEqual(["someone", "someone"]);
+  expect(() => wanted({ MINIO_ACCESS_KEY: "half" })).toThrow("MINIO_SECRET_KEY is not set");
+  expect(() => wanted({ ...root, MINIO_API_ROOT_ACCESS: "off" })).toThrow("cannot be honoured");
 });
 
 test("the public URLs of S3 and the console are read, and a malformed one does not prevent the start", () => {

@@ -55,8 +55,8 @@ import {
   clusterShapeOf,
   findThisMachine,
   listenHostOf,
-  requireSeparatePorts,
   protectSecretFile,
+  requireSeparatePorts,
   secretReader,
 } from "./machine-flags.ts";
 import { openTakeover, planMove, removeMinioFiles } from "./minio-drives.ts";

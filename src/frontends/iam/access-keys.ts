@@ -7,14 +7,12 @@
  */
 
 import type { Client } from "../../client/client.ts";
-import { dayKeyOf } from "../../core/access/s3-keys.ts";
 import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { isUsersAccount } from "../../core/cluster/accounts.ts";
 import { OPERATION_BUDGET_MS } from "../../core/limits.ts";
 import type { Cancel, Clock, Timers } from "../../core/ports.ts";
 import type { SigningKey } from "../../core/wire/generated/messages.ts";
 import type { Secret } from "../s3-protocol/secrets.ts";
-import type { AccessKey } from "./keys/open-keys.ts";
 import type { Caller } from "./policy/decide.ts";
 
 export interface KnownKey extends Caller {
@@ -29,14 +27,6 @@ export interface KnownKey extends Caller {
   readonly objectsOnly?: boolean | undefined;
   /** In an open cluster: a gateway was started with this key, whereas the others come from `qdfs key create`. */
   readonly isOfGateway?: boolean;
-  /** For an alias, the stored key that it stands for. Policies name that key as their author, so that they outlast the alias. */
-  readonly aliasOf?: Caller;
-}
-
-/** A key that one gateway accepts while it runs, and that is stored nowhere. */
-export interface KeyAlias extends AccessKey {
-  /** The stored access key whose permissions the alias has. */
-  readonly of: string;
 }
 
 /** DataNodes reject an expired key, but never see it in a request that a policy grants, so the gateway checks as well. */
@@ -58,7 +48,6 @@ export class AccessKeys {
   #keys: Keys = new Map();
   #owners: ReadonlySet<string | undefined> = new Set();
   #usersAccount: KnownKey | undefined;
-  #alias: KeyAlias | undefined;
   #untilMs = 0;
   #lastRead: "done" | "denied" | "failed" = "done";
   #refreshing: Promise<void> | undefined;
@@ -76,19 +65,7 @@ export class AccessKeys {
   }
 
   get(accessKey: string): KnownKey | undefined {
-    const alias = this.#alias;
-    const stored = this.#keys.get(accessKey);
-    if (stored !== undefined || accessKey !== alias?.accessKey) return stored;
-    const original = this.#keys.get(alias.of);
-    return original && { ...original, accessKey, secret: alias.secretKey, aliasOf: original };
-  }
-
-  /** Returns false if a stored key has the same access key but another secret; the alias then has no effect. */
-  addAlias(alias: KeyAlias): boolean {
-    this.#alias = alias;
-    const secret = this.get(alias.accessKey)?.secret;
-    if (typeof secret !== "object") return secret === alias.secretKey;
-    return [...secret].every(([day, dayKey]) => dayKeyOf(alias.secretKey, day).equals(dayKey));
+    return this.#keys.get(accessKey);
   }
 
   /** The accounts that have a key. */

@@ -35,7 +35,7 @@ import { DRAIN_MS, S3_SOLE_REPLICA_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { GatewayPort } from "../../core/wire/generated/messages.ts";
 import { Buckets } from "../buckets/buckets.ts";
-import { type AccessKeys, type KeyAlias, keysOfAccounts } from "../iam/access-keys.ts";
+import { type AccessKeys, keysOfAccounts } from "../iam/access-keys.ts";
 import type { AccessKey } from "../iam/keys/open-keys.ts";
 import type { ProviderConfig } from "../iam/oidc/config.ts";
 import { AdminApi } from "./admin/admin-api.ts";
@@ -46,7 +46,7 @@ import { certificateMetrics } from "./certificate-metrics.ts";
 import { ClusterMetrics, type MetricsAccess } from "./cluster-metrics.ts";
 import { connectionLimits, OpenResponses, superviseConnections } from "./connections.ts";
 import { Gateway, type GatewayAuthority, type GatewayParts } from "./gateway/gateway.ts";
-import { type KeyUse, openKeys } from "./gateway/open-keys.ts";
+import { openKeys } from "./gateway/open-keys.ts";
 import type { News, Siblings } from "./gateway/siblings.ts";
 import { Health } from "./health.ts";
 import { listenOn } from "./listen-on.ts";
@@ -86,8 +86,6 @@ export interface S3Options {
   readonly domain?: string | undefined;
   /** An access key that clients already use. Only for an open cluster. */
   readonly key?: AccessKey | undefined;
-  /** Whether `key` is added to the cluster's keys or replaces earlier ones. The default is "added". */
-  readonly keyUse?: KeyUse;
   /** Web pages from these origins may use buckets that have no CORS rules. */
   readonly corsOrigins?: readonly string[];
   /** A form upload without a content type gets the type that its key suggests. */
@@ -134,8 +132,6 @@ export interface S3Server extends AccessKey {
   readonly endpoint: string;
   readonly region: string;
   clusterId(): string;
-  /** Makes the gateways on this port accept one more key. False: a stored key has the same access key. */
-  addAlias(alias: KeyAlias): Promise<boolean>;
   /** For a web console in the same process. */
   authority(): GatewayAuthority;
   /** Refuses new connections, and closes each open one after its request in progress. Waits for that at most DRAIN_MS. */
@@ -158,10 +154,6 @@ export async function serveS3(options: S3Options): Promise<S3Server> {
       region: options.region,
       ...parts.newestKey,
       clusterId: () => resources.client.map.clusterId,
-      addAlias: async (alias) => {
-        await options.siblings?.tell({ kind: "alias", alias });
-        return parts.keys.addAlias(alias);
-      },
       authority: () => parts.gateway.authority(),
       drain: () => listener.drain(),
     };
@@ -235,7 +227,7 @@ async function assembleGateway(options: S3Options, resources: Resources): Promis
   if (isSecure && key !== undefined) throw foreignKey();
   const { keys, newest } = isSecure
     ? { keys: await keysOfAccounts(client, runtime.clock), newest: { accessKey: "", secretKey: "" } }
-    : await openKeys(client, runtime, key, options.keyUse);
+    : await openKeys(client, runtime, key);
   const names = new Set(webhooks.map(({ name }) => name));
   const forward = (operation: string, source: EventSource): void => void siblings?.tell({ kind: "source", operation, source });
   const sources = webhooks.length === 0 ? undefined : new EventSources(isFirstOnPort(options) ? undefined : forward);
@@ -376,9 +368,8 @@ class S3Listener {
   }
 
   #hear(news: News): void {
-    const { keys, requestLog, sources, gateway } = this.#parts;
-    if (news.kind === "alias") keys.addAlias(news.alias);
-    else if (news.kind === "certificate") this.#useCertificate(news.certificate);
+    const { requestLog, sources, gateway } = this.#parts;
+    if (news.kind === "certificate") this.#useCertificate(news.certificate);
     else if (news.kind === "accessLog") requestLog?.append(news.lines);
     else if (news.kind === "source") sources?.add(news.operation, news.source);
     else gateway.hear(news);

@@ -183,7 +183,7 @@ test.if(IS_LINUX && LONG)("all gateways of a secure cluster get its keys and a r
   const second = await renew("0022");
   await until(async () => (await many(served)).every((serial) => serial === second), "the new certificate everywhere");
 
-  // Restarted gateways need neither the file nor the variables. Without --host, MinIO's key is an alias that is stored nowhere.
+  // Restarted gateways need neither the file nor the variables.
   writeFileSync(file, "damaged");
   for (const pid of up.gateways()) process.kill(pid, "SIGKILL");
   await until(() => up.log().match(/is running again/g)?.length === 2, "two restarts");

@@ -1,7 +1,6 @@
 /** The access keys that a gateway knows. */
 import { expect, test } from "bun:test";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
-import { dayKeyOf } from "../../../src/core/access/s3-keys.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
 import { AccessKeys, type KnownKey } from "../../../src/frontends/iam/access-keys.ts";
 
@@ -51,19 +50,4 @@ test("after a failed read, a key is only said to be missing once the keys have b
   isReachable = true;
   await keys.requireCurrent();
   expect(keys.hasKeyNamed("writer")).toBe(true);
-});
-
-test.each([
-  ["secret", "stored-secret"],
-  ["keys for single days", new Map([["20300101", dayKeyOf("stored-secret", "20300101")]])],
-])("an alias has the rights of its key, and never replaces a stored key with its %s", (_, secret) => {
-  const stored = new Map([["ROOT", { accessKey: "ROOT", name: "root", secret }]]);
-  const keys = new AccessKeys(async () => stored, stored, new FakeRuntime().clock);
-  const alias = { accessKey: "minio", secretKey: "another-secret", of: "ROOT" };
-  expect(keys.addAlias(alias)).toBe(true);
-  expect(keys.get("minio")).toMatchObject({ name: "root", secret: "another-secret" });
-  expect(keys.get("unknown")).toBeUndefined();
-  expect(keys.addAlias({ ...alias, accessKey: "ROOT" })).toBe(false);
-  expect(keys.get("ROOT").secret).toBe(secret);
-  expect(keys.addAlias({ ...alias, accessKey: "ROOT", secretKey: "stored-secret" })).toBe(true);
 });

@@ -108,7 +108,7 @@ export async function storePolicy(
   base?: EditBase,
 ): Promise<void> {
   const { policies, owners, caller, context, by } = change;
-  if (caller.kind !== "user") return await policies.replace(bucket, policy, caller.aliasOf ?? caller, undefined, base);
+  if (caller.kind !== "user") return await policies.replace(bucket, policy, caller, undefined, base);
   assert(context !== undefined, "the rights of a user are known");
   requireMayGrant(context, grantsOf(bucket, policy));
   if (owners.usersAccount === undefined) throw noSuchKey(caller.name);

@@ -3,7 +3,6 @@
  * connection, so they tell each other what a single gateway would know. src/cli/serve/gateway-group.ts carries the messages.
  */
 
-import type { KeyAlias } from "../../iam/access-keys.ts";
 import type { EventSource } from "../webhooks/event-sources.ts";
 import type { ListenerNews } from "./listeners.ts";
 
@@ -13,7 +12,6 @@ type Certificate = Readonly<Record<"cert" | "key", string>>;
 export type News =
   /** A client has changed settings, so cached ones are out of date. */
   | { readonly kind: "settings" }
-  | { readonly kind: "alias"; readonly alias: KeyAlias }
   /** The certificate for new connections. Only the first gateway reads the files. */
   | { readonly kind: "certificate"; readonly certificate: Certificate }
   /** Lines for the access log. Only the first gateway hears them, because it writes the log. */

@@ -22,7 +22,7 @@ async function cluster(mode: "open" | "mixed" | "secure") {
     admin = token;
     return serveUpS3(runtime, token, 0, { key: FIRST });
   };
-  const s3 = await (mode === "open" ? ServedS3.start({ key: FIRST, keyUse: "replacing" }) : ServedS3.start({}, start));
+  const s3 = await (mode === "open" ? ServedS3.start({}) : ServedS3.start({}, start));
   const notices: string[] = [];
   const restart = async (key, hasToken = mode !== "open") => {
     await s3.gateway.drain();
@@ -32,6 +32,7 @@ async function cluster(mode: "open" | "mixed" | "secure") {
       startLog: { notice: (text) => notices.push(text), warning() {} },
     });
   };
+  if (mode === "open") await restart(FIRST);
   if (mode === "mixed") {
     await s3.client.removeAccount("s3-of-up");
     await s3.client.setSecurity(SecurityMode.MIXED);
@@ -70,20 +71,4 @@ test.if(LONG)("a policy of an open cluster is reported until its key is added to
   await addKey(true);
   await up.restart(SECOND);
   expect([await up.anybody(), await findings()]).toEqual([200, []]);
-});
-
-test.if(LONG).each(["open", "secure"])("an alias works until its gateway ends, and its policy outlasts it (%s)", async (mode) => {
-  await using up = await cluster(mode);
-  const { s3 } = up;
-  const of = FIRST.accessKey;
-  expect([
-    await s3.gateway.addAlias({ ...FIRST, secretKey: "another secret", of }),
-    await s3.gateway.addAlias({ ...SECOND, of }),
-  ]).toEqual([false, true]);
-  expect((await s3.send("GET", "/photos")).status).toBe(200);
-  s3.gateway = { ...s3.gateway, ...SECOND };
-  expect((await s3.send("PUT", "/photos?policy", POLICY)).status).toBe(204);
-  await up.restart(FIRST);
-  s3.gateway = { ...s3.gateway, ...SECOND };
-  expect([(await s3.send("GET", "/photos")).xml?.textOf("Code"), await up.anybody()]).toEqual(["InvalidAccessKeyId", 200]);
 });
