@@ -199,7 +199,9 @@ describe("imports", () => {
         (name) => `cli/transfers/${name}.ts`,
       );
       const encrypt = ["host/supervisor/store-conversion.ts", "host/supervisor/server-directories.ts"];
-      const onDemand = ["cli/machines", "host/supervisor/machines", "host/backup", ...backups, ...encrypt];
+      // The supervisor loads these when its servers run, or when the store is secure.
+      const late = ["cli/serve/front.ts", "cli/serve/up-s3.ts", "host/supervisor/closing.ts", "host/supervisor/private-file.ts"];
+      const onDemand = ["cli/machines", "host/supervisor/machines", "host/backup", ...backups, ...encrypt, ...late];
       if (!isIn(file, ["cli", "host"]) || file.endsWith("/bench.ts") || isIn(file, onDemand)) return [];
       const heavy = [
         ...onDemand,

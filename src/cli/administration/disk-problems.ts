@@ -1,5 +1,4 @@
 /** Asks the machines of `qdfs server` about their disks. This needs no SuperNode, which may be on the failed disk. */
-import { ownHosts } from "../../adapters/transport/own-hosts.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
 import { formatAddress, isLoopback, parseAddress } from "../../core/base/units.ts";
 import type { DiskProblem } from "../../core/cluster/health/disk-problem.ts";
@@ -24,7 +23,7 @@ export async function askForDiskProblems({
   // The map names the leader first, which may be a further SuperNode. Their ports are above the machine's --port.
   const port = Math.min(...supernodes.map((address) => parseAddress(address).port));
   if (port + MACHINE_PORT_OFFSET > 65_535) return undefined;
-  if (launch?.supervisedNodes && isOwnHost(hostOf(superNode))) return [(await askForOnlyDisk(port)) ?? []].flat();
+  if (launch?.supervisedNodes && (await isOwnHost(hostOf(superNode)))) return [(await askForOnlyDisk(port)) ?? []].flat();
   if (!accounts?.some(({ name }) => name.startsWith("machine-"))) return undefined;
   const record = await findMachineOf(port, new Set(supernodes.map(hostOf)).size === 1).catch(ignoreFailure);
   if (record?.clusterId !== clusterId) return undefined;
@@ -35,8 +34,8 @@ export async function askForDiskProblems({
   return answers.flatMap((answer) => (typeof answer === "object" ? (answer.diskProblems ?? []) : []));
 }
 
-function isOwnHost(host: string): boolean {
-  return isLoopback(host) || ownHosts.all().includes(host);
+async function isOwnHost(host: string): Promise<boolean> {
+  return isLoopback(host) || (await import("../../adapters/transport/own-hosts.ts")).ownHosts.all().includes(host);
 }
 
 /** After a recovery, a single machine may have only further SuperNodes. @throws QdfsError as findLocalMachine */

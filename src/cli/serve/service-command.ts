@@ -53,7 +53,7 @@ export const NOT_FOR_CHILDREN = {
   config: undefined,
   healthFile: undefined,
   secretsFile: undefined,
-  // Children get the anchor's URL, and the cluster's address or token, in their environment, which other users of the machine cannot see.
+  // Children get these in their environment, which other users of the machine cannot see.
   auditAnchor: undefined,
   supernode: undefined,
   supernodeFile: undefined,

@@ -1,5 +1,4 @@
 /** Chooses the address of the servers in one directory. They leave loopback only in a secure cluster, and with --host. */
-import { ownHosts } from "../../adapters/transport/own-hosts.ts";
 import { formatAddress, isLoopback, parseAddress } from "../../core/base/units.ts";
 import { candidatesFor, hostOf, isWildcard } from "../../core/cluster/map/hosts.ts";
 import type { ClusterMap } from "../../core/wire/generated/messages.ts";
@@ -40,6 +39,7 @@ export async function chooseNetwork(wanted: WantedNetwork | undefined, stored: C
 
 async function defaultName(host: string, last: string): Promise<string> {
   if (!isWildcard(host)) return host;
+  const { ownHosts } = await import("../../adapters/transport/own-hosts.ts");
   const candidates = (): readonly string[] => candidatesFor(host, ownHosts.all());
   const endMs = performance.now() + (isLoopback(last) ? 0 : ADDRESS_MS);
   while (candidates().length === 0 && performance.now() < endMs) await Bun.sleep(POLL_MS);

@@ -143,8 +143,9 @@ export async function ownNodeFilter(dataDir: string): Promise<(node: { readonly 
 export async function removeUnused(output: Reporter, dataDir: string): Promise<void> {
   const { isInUse } = await import("../../adapters/storage/data-dir.ts");
   if (!existsSync(dataDir)) return;
-  const used = readdirSync(dataDir)
-    .map((name) => join(dataDir, name))
+  const used = readdirSync(dataDir, { withFileTypes: true })
+    .filter((entry) => !entry.isFile())
+    .map(({ name }) => join(dataDir, name))
     .find(isInUse);
   if (used === undefined) rmSync(dataDir, { recursive: true, force: true });
   else output.notice(`another process uses ${used}, so ${dataDir} stays`);

@@ -41,12 +41,14 @@ async function linesOf(script: string): Promise<readonly string[]> {
 }
 
 test.if(canRun && LONG)("with --secure and --host, another machine has commands, gRPC, the library and mounts", async () => {
+  const page = await Bun.file(resolve(import.meta.dir, "../../../docs/start/one-machine.md")).text();
+  const [, flags, create] = /^```sh others\nqdfs server \/data (.*)\n(.*)\n```$/m.exec(page) ?? [];
   const lines = await linesOf(`start server data --host 0.0.0.0
     echo kept | qdfs put -q - /docs/a
     there "$QDFS" cat /docs/a --supernode 192.0.2.1:7000 2>&1 | grep -o CLUSTER_UNREACHABLE
-    start server data --host 0.0.0.0 --secure
+    start server data ${flags}
     there "$QDFS" cat /docs/a --supernode 192.0.2.1:7000 2>&1 | grep -o ACCESS_DENIED
-    admit laptop
+    token=$(${create} | grep -o 'qdfs1-[^ ]*' | head -n 1)
     head -c 3000000 /dev/urandom >large; remote put -q large /docs/large; qdfs cat /docs/large | cmp - large
     remote cat --grpc /docs/a
     QDFS_SUPERNODE=$token there "$BUN" -e 'const { connect } = await import(process.env.LIBRARY);

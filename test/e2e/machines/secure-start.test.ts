@@ -110,6 +110,16 @@ test("--secure closes an open store before it serves, and its keys and its owner
   expect(statSync(join(store.data, "own_token")).mode & 0o777).toBe(0o600);
 });
 
+test("`qdfs up --temp` removes its directory, with the secrets in it", async () => {
+  using home = scratch();
+  const args = [builtBinary(), "up", "--temp", "--secure", "--no-s3", "--nodes", "1", "--port", "0"];
+  const server = spawnServer<string>(args, { env: { HOME: home.path, TMPDIR: home.path } });
+  const [, data] = / in (\S+)\.$/.exec(await server.ready) ?? [];
+  expect(existsSync(join(data, "generated_secrets"))).toBe(true);
+  await server[Symbol.asyncDispose]();
+  expect([await server.exited, existsSync(data)], server.log()).toEqual([0, false]);
+});
+
 test.if(LONG)("closing a store again brings back no root key that was replaced meanwhile", async () => {
   using home = scratch();
   const store = await storeIn(home.path, "server");

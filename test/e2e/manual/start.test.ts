@@ -91,7 +91,7 @@ test.if(LONG)("docs/start/one-machine.md starts a server, and its runbook surviv
   await guide.run(`mkdir -p mnt/new; ${copy.replaceAll(" /", " ")}; rm -r data; mv mnt/new data`);
   await start();
   expect(await guide.run("qdfs cat /photos/a")).toContain("kept");
-  expect(guide.left).toEqual(["server"]);
+  expect(guide.left).toEqual(["server", "others"]); // ../machines/secure-host.test.ts types the second
 });
 
 test.if(WITH_MACHINES)("README.md and docs/start/cluster.md start clusters on several machines, and let them grow", async () => {

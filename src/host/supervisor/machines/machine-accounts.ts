@@ -55,7 +55,7 @@ export async function renameAccounts(client: Client, map: ClusterMap, own: Token
   }
 }
 
-/** Returns the token of the machine's gateway, and creates its account if that is missing. A server without a list has no name. */
+/** Returns the token of the machine's gateway, and creates its account if that is missing. Only a list names machines. */
 export async function ensureGatewayAccount(client: Client, own: Token, machine: string | undefined): Promise<string> {
   const token = { ...own, seed: createHmac("sha256", own.seed).update("gateway").digest().subarray(0, SEED_BYTES) };
   const name = machine === undefined ? "gateway-of-up" : nameOf("gateway-", machine, own);

@@ -21,7 +21,7 @@ export interface OwnState {
   /** Empty if the directories belong to no cluster. */
   readonly clusterId: string;
   /**
-   * `empty`: there is no data. `standalone`: the directories hold a whole cluster that has run on this machine only. `member`: they
+   * `empty`: there is no data. `standalone`: the directories hold a whole cluster that has run only here. `member`: they
    * have the machine's record. `unrecorded`: they hold servers of a larger cluster, but no record.
    */
   readonly holds: "empty" | "standalone" | "member" | "unrecorded";
