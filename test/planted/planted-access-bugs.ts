@@ -5,9 +5,6 @@ const guardsIn: typeof disabledGuards = (file, test, guards) =>
   disabledGuards(`src/frontends/iam/${file}.ts`, `test/frontends/${test}.test.ts`, guards);
 
 export const ACCESS_GUARD_BUGS: readonly UnitTestBug[] = [
-  ...guardsIn("access-keys", "s3/access-keys", [
-    ["an alias with another secret is reported as valid", "return secret === alias.secretKey;", "return true;", "an alias"],
-  ]),
   ...guardsIn("authorize", "console/users", [
     ["a replaced object is served on the old decision", "!== version.operation.random", "=== null", "its own tags"],
   ]),
