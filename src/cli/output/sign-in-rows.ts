@@ -3,7 +3,6 @@ import { shellCommand } from "../../core/base/shell.ts";
 import { oneLine } from "../../core/base/text.ts";
 import { formatTime, isoTime } from "../../core/base/units.ts";
 import { type LookUp, namesOf, type Person, type SignInListing } from "../../core/views/people.ts";
-import { type ClusterChoice, sameClusterFlags } from "../locations/same-cluster.ts";
 import { type Output, table } from "./output.ts";
 
 export function printSignIns(output: Output, { providers, people }: SignInListing): void {
@@ -40,9 +39,8 @@ export async function printRevoked(
   output: Output,
   name: string,
   found: LookUp | undefined,
-  choice: ClusterChoice,
+  clusterFlags: readonly string[],
 ): Promise<void> {
-  const clusterFlags = sameClusterFlags(choice);
   const { person: hit, namesakes = [] } = found ?? {};
   const who = hit === undefined || namesOf(hit).length === 0 ? "" : ` (${quotedNames(hit)})`;
   const row = { name, revoked: true, ...(namesakes.length > 0 && { namesakes: namesakes.map(personRow) }) };

@@ -4,6 +4,7 @@ import { Exit, isExpected, messageOf, QdfsError } from "../../../core/base/error
 import { parseDuration } from "../../../core/base/units.ts";
 import { readSmallFile } from "../../../host/local/small-file.ts";
 import { fileOrStdin, UserCommand, UserSecretCommand } from "../../base/user-command.ts";
+import { sameClusterFlags } from "../../locations/same-cluster.ts";
 import type { Output } from "../../output/output.ts";
 import { printPolicyWarnings } from "../../output/policy-warnings.ts";
 import { printRevoked, printSignIns } from "../../output/sign-in-rows.ts";
@@ -192,7 +193,7 @@ class UserRevokeCommand extends UserCommand {
     await this.withUsers(async (users) => {
       const name = await users.revokeSessions(this.name, { forget: this.forget });
       const found = name.includes("=") ? await users.lookUp(this.name).catch(warnUnread(output)) : undefined;
-      await printRevoked(output, name, found, this);
+      await printRevoked(output, name, found, sameClusterFlags(this));
     });
     return Exit.DONE;
   }

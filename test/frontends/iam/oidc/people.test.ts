@@ -1,6 +1,7 @@
 /** Administrators find those who have signed in through a provider, and nobody else does. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { newToken } from "../../../../src/cli/locations/new-token.ts";
+import { sameClusterFlags } from "../../../../src/cli/locations/same-cluster.ts";
 import { printRevoked, printSignIns } from "../../../../src/cli/output/sign-in-rows.ts";
 import { SIGN_INS } from "../../../../src/core/base/register-name.ts";
 import { readUsers, UserAdministration } from "../../../../src/frontends/iam/users/administration.ts";
@@ -70,7 +71,7 @@ describe.each(LONG ? ["open", "secure"] : ["secure"])("in a cluster that is %s",
   test("names stay text, and the suggested commands name subjects", async () => {
     const commands = async (typed, flags = {}) => {
       const found = await users.lookUp(typed);
-      const text = await printed((output) => printRevoked(output, "sso=x", found, flags));
+      const text = await printed((output) => printRevoked(output, "sso=x", found, sameClusterFlags(flags)));
       expect(text).not.toContain("\u001b");
       return text.match(/(?<=^ +)qdfs .*/gm).sort();
     };
