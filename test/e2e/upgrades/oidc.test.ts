@@ -80,7 +80,7 @@ test.if(LONG)("neither an upgrade from 0.5.0 nor an import of its users widens a
     Promise.all(tokens.map((one) => assume(endpoint, remote.token(one), { DurationSeconds: "3600" })));
   const results = async ({ endpoint }, keys) => (await Promise.all(keys.map((key) => tryKey(endpoint, key)))).join(" ");
   const isNamed = async (server) =>
-    /policy \\"allow\\", the Allow does not match/.test(await server.run(current, "doctor", "--json").nothrow().text());
+    /policy \\"allow\\" does not see jwt:realm_access.roles/.test(await server.run(current, "doctor", "--json").nothrow().text());
   let earlier: Awaited<ReturnType<typeof signIn>>;
   {
     await using server = await start(root, ["--oidc", oidc], old);

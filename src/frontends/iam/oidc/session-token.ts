@@ -76,7 +76,8 @@ export function fits(signIn: SignIn, carrier: Carrier): boolean {
 
 /**
  * Undefined: this is not a token. The result has not been verified. An old token may be uncompressed, and has some of its claims
- * in `nested`. If it is uncompressed and lacks that field, it may have recorded nested claims as absent, so it is refused.
+ * in `nested`. If it is uncompressed and lacks that field, it may have recorded nested claims as absent, so its absent
+ * claims count as unknown.
  */
 export function signInOf(token: string): SignIn | undefined {
   const isPacked = token.startsWith(PACKED_PREFIX);
@@ -84,8 +85,8 @@ export function signInOf(token: string): SignIn | undefined {
   const signIn = parseJson(isPacked ? inflated(bytes) : bytes.toString());
   if (!v.is(AnyToken, signIn)) return undefined;
   const { nested, ...current } = signIn;
-  if (nested === undefined) return isPacked ? current : undefined;
-  return { ...current, claims: [...current.claims, ...nested] };
+  const reliable = current.claims.filter(([, values]) => isPacked || nested !== undefined || values.length > 0);
+  return { ...current, claims: [...reliable, ...(nested ?? [])] };
 }
 
 function inflated(bytes: Uint8Array): string {

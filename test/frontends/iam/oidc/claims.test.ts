@@ -275,11 +275,17 @@ test("an old policy with claims needs a review unless the old list has the diges
   expect(needingReview(parseExportFile(exportFile(users), undefined, 0).users)).toEqual(needingReview(users));
 });
 
-test("an old token keeps its nested claims, and one that may have recorded them as absent is refused", async () => {
-  const signIn = { ...signInOf((await assume()).token), claims: [["team", ["red"]]] };
+test("an old token keeps its nested claims, and one that may have recorded them as absent does not know them", async () => {
+  const signIn = {
+    ...signInOf((await assume()).token),
+    claims: [
+      ["team", ["red"]],
+      ["x.y", []],
+    ],
+  };
   const old = (more) => signInOf(`oidc-${Buffer.from(JSON.stringify({ ...signIn, ...more })).toString("base64url")}`);
   expect(old({ nested: [["a.b", ["c"]]] }).claims).toEqual([...signIn.claims, ["a.b", ["c"]]]);
-  expect(old({})).toBeUndefined();
+  expect(old({}).claims).toEqual([["team", ["red"]]]);
 });
 
 test("a session of somebody with 600 groups keeps the outcomes of conditions, also those of its session policy", async () => {
