@@ -1,4 +1,4 @@
-/** The released TypeScript declarations of the library's interfaces, and the check that programs written against them still compile. */
+/** The released declarations of the library's interfaces, and the check that programs written against them still compile. */
 import { copyFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../../src/tools/repository.ts";
