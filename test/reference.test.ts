@@ -58,12 +58,11 @@ test("every metric that the source, an alert or the dashboard names is in the re
   expect(metrics.filter(({ help }) => help === "")).toEqual([]);
 });
 
-/** qdfs sets them for its own processes, or writes them into a file of secrets. */
+/** systemd sets them, or qdfs for its own processes, or qdfs writes them into a file of secrets. */
 const NOT_FOR_USERS =
   `QDFS_PARENT QDFS_PARENT_SECRET QDFS_CHAOS_MOVED QDFS_CHILD_OF_BENCH QDFS_MOUNT_LOG PATH BUN_TMPDIR SQLITE_USE_URI
-  QDFS_ADMIN_TOKEN QDFS_JOIN_TOKEN QDFS_RECOVERY_KEY QDFS_BACKUP_HEARTBEAT QDFS_PARENT_ANCHOR QDFS_OWN_CLUSTER QDFS_OWNER_ONLY`.split(
-    /\s+/,
-  );
+  QDFS_ADMIN_TOKEN QDFS_JOIN_TOKEN QDFS_RECOVERY_KEY QDFS_CONSOLE_LINK JOURNAL_STREAM
+  QDFS_BACKUP_HEARTBEAT QDFS_PARENT_ANCHOR QDFS_OWN_CLUSTER QDFS_OWNER_ONLY`.split(/\s+/);
 
 test("every variable that the source names is in the reference, or belongs to a flag", async () => {
   const servers = await Promise.all(VERBS.filter(({ name }) => SERVERS.includes(name)).map(runnablesOf));
