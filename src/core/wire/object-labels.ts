@@ -1,6 +1,6 @@
 /**
  * The storage class and the kind of checksum of an S3 object, which listings show. They are packed into one small number, so that
- * the catalogue can keep them in a column that older releases already have (docs/internals/formats.md).
+ * the catalogue can keep them in one column (docs/internals/formats.md).
  * 0 means STANDARD without a checksum.
  *
  * The positions in the two lists are stored. Only ever append to them.

@@ -1,6 +1,5 @@
 /**
- * The tombstone that a move leaves at the old name says where the file went. The record is a header of that tombstone, because
- * earlier releases preserve headers, and would drop a new field.
+ * The tombstone that a move leaves at the old name says where the file went. The record is a header of that tombstone.
  */
 import type { Path } from "../base/ids.ts";
 import type { Version } from "./generated/messages.ts";
@@ -20,7 +19,7 @@ export function moveHeaders({ to, version, fileId }: MoveRecord): Version["heade
   return { [MOVED_TO]: `${fileId} ${version} ${to}` };
 }
 
-/** Undefined for content, for a deletion, and for a move that a release before 0.5.0 has coordinated. */
+/** Undefined for content, for a deletion, and for the old tombstones of moves, which lack the header. */
 export function moveOf({ tombstone, headers }: Pick<Version, "tombstone" | "headers">): MoveRecord | undefined {
   const [, fileId = "", version, to] = (tombstone && /^(\S*) (\d+) (.+)$/s.exec(headers[MOVED_TO] ?? "")) || [];
   return to === undefined ? undefined : { to, version: Number(version), fileId };

@@ -21,7 +21,7 @@ export function bookmarkRedirect(request: Request): Response | undefined {
   return new Response(null, { status: 302, headers: { location: `./${"../".repeat(rest.length)}#/${routeFor(view, rest)}` } });
 }
 
-/** A folder is at `/browser/BUCKET/KEY`, and in older releases at `/buckets/BUCKET/browse/KEY` or `/minio/BUCKET/KEY`. */
+/** A folder is at `/browser/BUCKET/KEY`, and in an older MinIO at `/buckets/BUCKET/browse/KEY` or `/minio/BUCKET/KEY`. */
 function routeFor(view: string, [bucket = "", ...rest]: readonly string[]): string {
   if (!["files", "buckets"].includes(view) || ["", "login", "add-bucket"].includes(bucket)) return view;
   if (view === "buckets") return rest[0] === "browse" ? routeFor("files", [bucket, ...rest.slice(1)]) : `buckets/${bucket}`;
