@@ -1,6 +1,6 @@
 /**
- * The table of node.db in which workers keep pending work that does not fit into memory. Its rows may be outdated, so nothing may be
- * deleted on their word alone.
+ * The table of node.db in which workers keep pending work that does not fit into memory. Its rows may be outdated, so nothing may
+ * be deleted on their word alone.
  */
 import type { Hint, HintWrite } from "../../../core/datanode-ports.ts";
 import type { Database } from "../sqlite/sqlite.ts";

@@ -18,7 +18,8 @@ export const INDEXED_FILES = "indexed-files";
 
 /**
  * The first trigger deletes a row's entry in `paths` together with the row, also one that an unfinished fold has left above
- * `indexed`. The others count the files in `paths`, so that a start need not read the whole table. REPLACE fires no delete trigger.
+ * `indexed`. The others count the files in `paths`, so that a start need not read the whole table. REPLACE fires no delete
+ * trigger.
  */
 export const PATH_INDEX_TRIGGERS = `
   CREATE TRIGGER IF NOT EXISTS unindex AFTER DELETE ON accepted BEGIN
@@ -114,8 +115,8 @@ export const NODE_MIGRATIONS = [
   ALTER TABLE owned RENAME TO chunks;
   ALTER TABLE marked RENAME TO doomed;
   `,
-  // A database of format 4 may have any of these tables. Its totals may be outdated, and its index of the trash may lack sizes, so
-  // they are computed again.
+  // A database of format 4 may have any of these tables. Its totals may be outdated, and its index of the trash may lack sizes,
+  // so they are computed again.
   `
   CREATE TABLE IF NOT EXISTS stripes (
     chunk TEXT PRIMARY KEY,
