@@ -10,7 +10,7 @@ export interface Tree {
   readonly directory: Path;
 }
 
-/** @throws QdfsError NOT_ALLOWED: the source is a bucket or the root, and the target would publish its files */
+/** @throws QdfsError WRONG_STATE: the source is a bucket or the root, and the target would publish its files */
 export async function checkBucketCopy(source: Tree, target: Tree): Promise<void> {
   if (source.directory.includes("/", 1)) return;
   const runtime = (await import("../../adapters/runtime/runtime.ts")).realRuntime("quiet");

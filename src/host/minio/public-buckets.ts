@@ -16,7 +16,7 @@ import type { Survey } from "./survey.ts";
 
 /**
  * Returns the buckets that must be closed before the copy. Nothing is changed.
- * @throws QdfsError WRONG_STATE: such a bucket already serves objects; NOT_ALLOWED: its owner has published it
+ * @throws QdfsError WRONG_STATE: such a bucket already serves objects, or its owner has published it
  */
 export async function findStalePublicBuckets(survey: Survey, client: Client, runtime: Runtime): Promise<readonly string[]> {
   const existing = new Buckets(client, runtime);

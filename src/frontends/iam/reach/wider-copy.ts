@@ -79,15 +79,19 @@ export function openedByCopy(source: Exposure, target: Exposure): readonly Abili
   });
 }
 
-/** The source is examined only if the target is public. @throws QdfsError NOT_ALLOWED */
-export async function refuseWiderCopy(target: Exposure, source: () => Promise<Exposure>): Promise<void> {
+/** The source is examined only if the target is public. @throws QdfsError with `code` */
+export async function refuseWiderCopy(
+  target: Exposure,
+  source: () => Promise<Exposure>,
+  code: "WRONG_STATE" | "NOT_ALLOWED" = "WRONG_STATE",
+): Promise<void> {
   if (openedByCopy({ ...target, statements: [] }, target).length === 0) return;
   const opened = openedByCopy(await source(), target);
   if (opened.length === 0) return;
   const { bucket } = target;
   const close = shellCommand`qdfs bucket set ${bucket} --public none`;
   const why = `it lets anybody ${andList(opened)} objects that are not known to be public at the source`;
-  throw new QdfsError("NOT_ALLOWED", `nothing was copied into the bucket ${bucket}, because ${why}`, {
+  throw new QdfsError(code, `nothing was copied into the bucket ${bucket}, because ${why}`, {
     bucket,
     hint: `choose another target, make the bucket private with \`${close}\`, or give the command --accept-wider-access`,
   });
@@ -97,7 +101,7 @@ export async function refuseWiderCopy(target: Exposure, source: () => Promise<Ex
 export async function refuseWiderMove(client: Client, runtime: Time, from: Path, to: Path): Promise<void> {
   if (!isBucketMarker(markerOf(from))) return;
   const target = await storedExposure(client, runtime, markerOf(to));
-  await refuseWiderCopy(target, () => storedExposure(client, runtime, markerOf(from)));
+  await refuseWiderCopy(target, () => storedExposure(client, runtime, markerOf(from)), "NOT_ALLOWED");
 }
 
 /** The statements about this ability that may apply to one of the objects. */

@@ -17,7 +17,7 @@ export interface PlannedCopy extends Scope {
   readonly bucket: string;
 }
 
-/** Checks the objects whose paths here begin with `beginning`. @throws QdfsError NOT_ALLOWED */
+/** Checks the objects whose paths here begin with `beginning`. @throws QdfsError WRONG_STATE */
 export async function refusePublicTarget(copy: PlannedCopy, beginning: string): Promise<void> {
   const { client, runtime, remote, bucket } = copy;
   const prefix = keyOf(copy, beginning);

@@ -15,7 +15,7 @@ import { ServedS3 } from "../served.ts";
 
 const runtime = realRuntime("quiet");
 const PUBLIC = { publicRead: true };
-const REFUSAL = { code: "NOT_ALLOWED", details: { hint: expect.stringContaining("--accept-wider-access") } };
+const REFUSAL = { code: "WRONG_STATE", details: { hint: expect.stringContaining("--accept-wider-access") } };
 let s3: ServedS3;
 let buckets: Buckets;
 
