@@ -205,7 +205,7 @@ export class Store implements AsyncDisposable {
     server.start([
       "strace",
       "-f",
-      "--seccomp-bpf",
+     
       "-o",
       trace,
       ...files.flatMap((file) => ["-P", file]),

@@ -36,12 +36,12 @@ async function send({ s3 }: Store, method: string, path: string, body?: string |
 
 /** Expects these statuses for requests such as "GET /bucket/key". */
 async function expectStatuses({ s3 }: Store, key: S3Key | undefined, expected: Record<string, number>): Promise<void> {
-  const found: Record<string, number> = {};
+  const found: Record<string, number | string> = {};
   for (const request of Object.keys(expected)) {
     const [method, path] = request.split(" ");
     const answer = await s3.as(key).send(method, path, { keepalive: false });
-    await answer.arrayBuffer();
-    found[request] = answer.status;
+    const text = await answer.text();
+    found[request] = answer.status < 500 ? answer.status : text;
   }
   expect(found, `as ${key?.accessKey ?? "a stranger"}`).toEqual(expected);
 }

@@ -29,7 +29,7 @@ test.if(WITH_MACHINES).each([
   const args = [...network.list(count), "--bucket", BUCKET];
   for (const machine of machines) machine.binary = releaseOf(RELEASE_0_10_0.commit);
   await network.startAll(args);
-  await untilSettled(machines[0], count, count);
+  await untilSettled(machines[0], count);
   const gateways = machines.map(({ s3 }) => new S3Caller({ endpoint: s3, ...ROOT_KEY }));
   await using load = new Load(gateways);
   await load.untilPuts(40, "acknowledged");
@@ -44,7 +44,7 @@ test.if(WITH_MACHINES).each([
     if (runs.length === pausesAfter) await Bun.sleep(PAUSE_MS);
   }
   await Promise.all(runs.map(({ ready }) => ready));
-  expect(await untilSettled(machines[0], count, count)).toMatchObject({ storeLevel: STORE_LEVEL });
+  expect(await untilSettled(machines[0], count)).toMatchObject({ storeLevel: STORE_LEVEL });
   await load.untilPuts(40, "acknowledged");
   await load.check(gateways[0]);
   for (const run of runs) expect(run.log()).not.toContain(REPLACES);
