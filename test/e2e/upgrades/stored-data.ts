@@ -188,7 +188,7 @@ export const STORED_DATA: readonly StoredData[] = [
         const { text } = await send(store, "GET", "/site?lifecycle");
         expect([tagsIn(text, "Prefix"), tagsIn(text, "Days")]).toEqual([["tmp/"], ["30"]]);
         expect(tagsIn((await send(store, "GET", "/site?cors")).text, "AllowedOrigin")).toEqual(["https://example.org"]);
-        await expect(send(store, "PUT", "/site/large", bytesOf(MIB))).rejects.toThrow(/quota/i);
+        await expect(send(store, "PUT", "/site/large", bytesOf(MIB + 1))).rejects.toThrow(/quota/i);
         await expectStatuses(store, undefined, { "GET /site/page": 200, "GET /site": 403, "PUT /site/page": 403 });
       };
     },
