@@ -354,13 +354,11 @@ export async function storeData(founded: Store): Promise<(store: Store) => Promi
   for (const data of STORED_DATA)
     if (data.since <= founded.options.minor && data.needs?.(founded) !== false) checks.push([data, await data.store(founded)]);
   return async (store) => {
-    const wanted = checks.filter(([{ isNotSaved }]) => store === founded || !isNotSaved);
-    const failures = wanted.map(([{ name }, check]) =>
-      check(store).then(
-        () => [],
-        (error) => `${name}: ${error.message}`,
-      ),
-    );
-    expect((await Promise.all(failures)).flat(), store.binary).toEqual([]);
+    // At once, their commands would keep a small machine so busy that the gateway's first reads time out.
+    for (const [{ name, isNotSaved }, check] of checks)
+      if (store === founded || !isNotSaved)
+        await check(store).catch((error) => {
+          throw new Error(`${name}, in ${store.binary}: ${error.message}`);
+        });
   };
 }
