@@ -205,7 +205,7 @@ export class Store implements AsyncDisposable {
     server.start([
       "strace",
       "-f",
-     
+
       "-o",
       trace,
       ...files.flatMap((file) => ["-P", file]),
