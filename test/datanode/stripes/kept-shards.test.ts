@@ -300,7 +300,7 @@ describe("a writer's stripe", () => {
 
   test("is refused if other bytes arrive meanwhile, or are there already", async () => {
     const { cluster, replica } = await withWrittenShards();
-    const recording = overlap(cluster.hold("vouch", 4), record(replica), () => replica.put(OTHER_BYTES));
+    const recording = overlap(cluster.hold("vouchParity", 4), record(replica), () => replica.put(OTHER_BYTES));
     expect(await codeFrom(recording)).toBe("CHUNKS_MISSING");
     expect(await codeFrom(record(replica))).toBe("BAD_REQUEST");
   });
@@ -322,6 +322,8 @@ describe("a writer's stripe", () => {
     const { cluster, replica } = await withWrittenShards();
     const { writerStripes } = cluster.at(2);
     await record(replica);
+    expect(await writerStripes.check(CHUNK, stripe)).toEqual({ parityChecked: true });
+    await replica.writerStripes.checkAgain(CHUNK);
     await replica.step();
     expect(await writerStripes.check(CHUNK, stripe)).toEqual({ chunkDigest: STRIPE.digest });
     expect(await writerStripes.check(CHUNK, { ...stripe, holders: [4, 5, 7] })).toBe("wait");

@@ -90,6 +90,7 @@ export class Cluster {
       this.#ask(node, Object.keys(body)[0], async ({ chunks, shards, stripeRecords, writerStripes }) => ({
         inspected: body.inspect && (await writerStripes.inspect(body.inspect.chunk)),
         vouched: body.vouch && (await shards.answer(body.vouch)),
+        vouchedParity: body.vouchParity && (await shards.vouchParity(body.vouchParity)),
         needed: body.needs && (await stripeRecords.needed(body.needs)),
         confirmed: body.confirm && { missing: chunks.rowOf(ROW) ? [] : [0], stripes: chunks.stripesOf(body.confirm) },
       }));
@@ -109,6 +110,7 @@ export class Cluster {
       diskId: `disk-${self}`,
       buffers: new ChunkBuffers(runtime.clock),
       stripeTiming: stripeTiming(),
+      parityKeys: { keyFor: async () => "0123456789abcdef".repeat(2) },
       workers: new Workers({ runtime, hasClients: () => false, onFatal: (error) => Promise.reject(error) }),
       peers: { call, doubtful: () => false, inOrder: (nodes) => nodes },
       alarms: { requireRoom: () => {}, raise: () => {}, clear: () => {} },
