@@ -129,6 +129,16 @@ test("a key that is created for signature version 2 can use it, and is listed so
   expect((await fails(cluster, Exit.USAGE, ["token", "create", "--signature-v2"])).stderr).toContain("--signature-v2 needs --s3");
 });
 
+test("the token of an editor cannot discard a version, not even its own", async () => {
+  const [{ token }] = await cluster.rows(["token", "create", "--role", "editor"]);
+  const asEditor = { env: { QDFS_SUPERNODE: token } };
+  await cluster.ok(["cp", "/secret/a", "/secret/copy"], asEditor);
+  await cluster.ok(["rm", "/secret/copy"], asEditor);
+  const discard = ["rm", "--discard", "1", "/secret/copy"];
+  expect((await fails(cluster, Exit.DENIED, discard, asEditor)).stderr).toContain("is an editor");
+  await cluster.ok(discard);
+});
+
 test("only the token of a gateway starts one, and S3 keys are for whole buckets", async () => {
   const refused = async (exit: Exit, ...args: string[]) => (await fails(cluster, exit, args)).stderr;
   expect(await refused(Exit.DENIED, "s3", "--port", "0")).toContain("needs a token of its own: qdfs token create --role gateway");

@@ -1,5 +1,5 @@
 /**
- * Decrypts and encrypts single pages of an encrypted database, which the SQLite driver cannot do: it reaches a page only through intact
+ * Decrypts and encrypts single pages of a database, which the SQLite driver cannot do: it reaches a page only through intact
  * parents. The cipher is AEGIS-256 (draft-irtf-cfrg-aegis-aead) with a tag of 256 bits, as SQLite3 Multiple Ciphers applies it:
  *
  *   the encrypted page | tag (32 bytes) | nonce (32 bytes)

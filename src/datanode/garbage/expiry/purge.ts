@@ -159,8 +159,8 @@ export class Purge {
   }
 
   /**
-   * If the purge empties the trash, and this is the old name of a file that has been deleted since, returns its last name. The old
-   * name would keep the deleted file's content on disk. @throws QdfsError if a later name cannot be read
+   * If the purge empties the trash, and this is the old name of a file that has been deleted since, returns its last name.
+   * The old name would keep the deleted file's content on disk. @throws QdfsError if a later name cannot be read
    */
   async #deletedName(head: Head): Promise<Path | undefined> {
     const { trash, beforeMs } = this.#scope;
@@ -412,7 +412,7 @@ function isMovedAway({ current, history }: Head): boolean {
   return isOldName([current, ...history], (version) => moveOf(version) !== undefined);
 }
 
-/** A move gives its copy the ID of the file. Versions that are archived, or that an interrupted purge has dropped, may have one. */
+/** A moved version has a file ID. So may those that are archived, or that an interrupted purge has dropped. */
 function mayHaveMoved(head: Head): boolean {
   return head.history.length === 0 || newestArchived(head) > 0 || head.history.some(({ fileId }) => fileId);
 }
