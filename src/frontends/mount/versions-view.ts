@@ -17,6 +17,9 @@ export const VERSIONS_NAME = ".versions";
 
 /** How many recent versions to check for a readable one. Consecutive delete markers are rare, so a few suffice. */
 const NEWEST_VERSIONS = 8;
+/** How far back the versions of an earlier owner are examined. Older ones are only for that owner. */
+const EXAMINED_VERSIONS = 64;
+const OWNER_BITS = 0o700;
 
 /** The entries of a `.versions`. The kernel lets only those into one of them who may read its file. */
 export class VersionsView implements View {
@@ -57,7 +60,18 @@ class FileVersionsView implements View {
     const version = /^[1-9]\d{0,14}$/.test(name) ? await this.#client.head(register, { version: Number(name) }) : undefined;
     if (version === undefined) return undefined;
     const inline = withContent ? await inlineOf(this.#client, register, version) : undefined;
-    return { type: typeOf(version), version, inline, register, view: this };
+    const isSameOwner = version.owner?.uid === place.stored?.owner?.uid;
+    const shown = isSameOwner ? version : await this.#withLaterLimits(register, version);
+    return { type: typeOf(version), version: shown, inline, register, view: this };
+  }
+
+  /** Whoever takes over a name owns its directory of versions. That must not open what the earlier owner has closed or deleted. */
+  async #withLaterLimits(register: Path, version: Version): Promise<Version> {
+    const newest = await versionsOf(this.#client, register, { limit: EXAMINED_VERSIONS });
+    const since = newest.slice(0, newest.findIndex((one) => one.version === version.version) + 1);
+    const isOwnersOnly = since.length === 0 || !since.every(isReadable);
+    const limit = isOwnersOnly ? 0 : since.reduce((bits, { mode }) => bits & (mode || FILE_MODE), 0o777);
+    return { ...version, mode: (version.mode || FILE_MODE) & (limit | OWNER_BITS) || NO_PERMISSIONS };
   }
 
   async list(place: Place, after: string, limit: number): Promise<NamesPage> {

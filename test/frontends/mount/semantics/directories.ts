@@ -348,6 +348,21 @@ describe("the past", () => {
     expect(await modeNow()).toBe(0o500);
   });
 
+  it("a user who takes over a name gets no version that its owner has deleted or closed", async ({ a, client, root, wait }) => {
+    const put = (name: string, uid: number, mode: number) =>
+      client.put(`${root}/${name}`, Buffer.from(name), { mode, owner: { uid, gid: uid } });
+    for (const name of ["deleted", "closed", "shared"]) await put(name, 1001, 0o644);
+    await client.remove(`${root}/deleted`);
+    await put("closed", 1001, 0o600);
+    const modes: Record<string, number> = {};
+    for (const name of ["deleted", "closed", "shared"]) {
+      await put(name, 1002, 0o644);
+      await wait(FRESH_MS);
+      modes[name] = (await a.stat(`.versions/${name}/1`)).mode & 0o7777;
+    }
+    expect(modes).toEqual({ deleted: 0o600, closed: 0o600, shared: 0o644 });
+  });
+
   it(".versions is read-only, in no listing, and gives way to a real one", async ({ a, mount, client, root, wait }) => {
     await a.writeFile("f", "x");
     await a.stat(".versions");
