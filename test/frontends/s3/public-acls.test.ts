@@ -2,7 +2,9 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { bucketName } from "../../../src/core/base/register-name.ts";
 import { storesPublicAcls } from "../../../src/core/bucket-settings/acl-consent.ts";
-import { decodeSettings, encodeSettings } from "../../../src/core/bucket-settings/settings.ts";
+import { decodeSettings, defaultSettings, encodeSettings } from "../../../src/core/bucket-settings/settings.ts";
+import { parseOptions } from "../../../src/frontends/buckets/bucket-options.ts";
+import { checkOptions } from "../../../src/frontends/buckets/check-options.ts";
 import { xml } from "../../../src/frontends/s3-protocol/xml.ts";
 import { parseSavedSettings, settingsOf } from "../../../src/host/backup/settings/saved-settings.ts";
 import { ServedS3 } from "./served.ts";
@@ -65,6 +67,15 @@ test.concurrent.each([
   expect([await isPublished(`${bucket}/later`), await anonymous(`${bucket}/earlier`)]).toEqual([isOn, 403]);
   expect((await s3.send("PUT", `/${bucket}?acl`, "", PUBLIC)).status).toBe(isOn ? 200 : 400);
   expect(await anonymous(bucket)).toBe(isOn ? 200 : 403);
+});
+
+test.concurrent("--public-acls honor is refused where Amazon's settings would still forbid every public ACL", async () => {
+  const check = (before: object, publicAcls = "honor") =>
+    checkOptions(s3.client, "site", { ...defaultSettings(0), ...before }, parseOptions({ publicAcls }));
+  await expect(check({ ownership: "BucketOwnerEnforced" })).rejects.toThrow("ownership controls");
+  await expect(check({ publicAccessBlock: { ...OPEN_BLOCK, blockPublicAcls: true } })).rejects.toThrow("public access block");
+  await check({ ownership: "BucketOwnerEnforced" }, "ignore");
+  await check({ publicAccessBlock: { ...OPEN_BLOCK, ignorePublicAcls: true, blockPublicPolicy: true } });
 });
 
 const USED = { publicGrants: { id: "1", byObjects: true } };
