@@ -21,11 +21,15 @@ export interface PlannedCopy extends Scope {
 export async function refusePublicTarget(copy: PlannedCopy, beginning: string): Promise<void> {
   const { client, runtime, remote, bucket } = copy;
   const prefix = keyOf(copy, beginning);
-  await refuseWiderCopy(await storedExposure(client, runtime, beginning), async () => {
-    const block = await unlessRefused(remote.setting("publicAccessBlock"));
-    const isBlocked = block?.textOf("RestrictPublicBuckets")?.toLowerCase() === "true";
-    return exposureByPolicy(bucket, prefix, isBlocked ? undefined : await unlessRefused(remote.policy()));
-  });
+  await refuseWiderCopy(await storedExposure(client, runtime, beginning), () => remoteExposure(remote, bucket, prefix));
+}
+
+/** What the policy of another service's bucket opens, as far as the key may read it. */
+export async function remoteExposure(remote: SourceBucket, bucket: string, prefix: string): Promise<Exposure> {
+  const policy = await unlessRefused(remote.policy());
+  const block = policy === undefined ? undefined : await unlessRefused(remote.setting("publicAccessBlock"));
+  const isBlocked = block?.textOf("RestrictPublicBuckets")?.toLowerCase() === "true";
+  return exposureByPolicy(bucket, prefix, isBlocked ? undefined : policy);
 }
 
 /** A policy that qdfs cannot read shows nothing to be public. */

@@ -26,6 +26,10 @@ export async function initBackup(client: Client, runtime: Runtime, target: Targe
   requireOutsideDataDirectory(target);
   await readStoreSettings(client, runtime); // a caller without the rights for a backup must not create one
   await target.create();
+  if (keyFile === undefined && (await target.isPublic?.()))
+    throw new QdfsError("WRONG_STATE", `anybody can read ${target.address}, and a plain backup has all files and secret keys`, {
+      hint: "choose a private bucket, or use --backup-key FILE instead of --plain",
+    });
   // A first run that was interrupted may be repeated with the same flags, as Kubernetes does with a Job.
   const begun = await Backup.open(target, keyFile).catch(ignoreFailure);
   if (begun && (await begun.generationNames()).length === 0) return begun;

@@ -1,7 +1,9 @@
 /** A backup below a prefix in a bucket of any S3 service. */
 import { createHash } from "node:crypto";
-import { isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { ignoreFailure, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { uriEncoded } from "../../../core/base/uri.ts";
+import { openedByCopy } from "../../../frontends/iam/reach/wider-copy.ts";
+import { remoteExposure } from "../../../frontends/s3/import/public-target.ts";
 import { serviceAddress } from "../../../frontends/s3-client/bucket-url.ts";
 import {
   Connection,
@@ -122,6 +124,11 @@ export class BucketTarget implements Target {
   rules(): Promise<TargetRules> {
     const needed = [HEADER_FILE, GENERATIONS, LISTS, PACKS].map((name) => this.prefix + name);
     return readRules(this.#remote, needed, this.#seen);
+  }
+
+  async isPublic(): Promise<boolean> {
+    const exposure = await remoteExposure(this.#remote, this.bucket, this.prefix).catch(ignoreFailure);
+    return exposure !== undefined && openedByCopy({ ...exposure, statements: [] }, exposure).includes("read");
   }
 
   async #getOnce(name: string, what: string, range: ByteRange | undefined): Promise<Buffer> {

@@ -48,6 +48,8 @@ export interface Target {
   delete(name: string): Promise<void>;
   /** Call this after a put, whose answer shows some of the rules. A directory has none. */
   rules?(): Promise<TargetRules | undefined>;
+  /** Whether the service says that anybody may read the files. */
+  isPublic?(): Promise<boolean>;
 }
 
 /** The files at the top, such as the header with the key, are never deleted. An empty name would even mean the whole bucket. */
