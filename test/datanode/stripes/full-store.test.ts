@@ -77,7 +77,8 @@ test.each([2 * CHUNK_BYTES, 100])("a refused put of %d bytes names the waiting p
   expect(message).toMatch(/space is coming: .* within 1 h.*`qdfs storage set 4\+2 --drop-copies-after 0s`/);
 });
 
-test.each([80 * CHUNK_BYTES, 100])("without a waiting period, a put of %d bytes waits for encoding", async (sizeBytes) => {
+// The smallest disk holds 44 copies. That is room for one shard of 176 chunks, and so for 56 new ones.
+test.each([56 * CHUNK_BYTES, 100])("without a waiting period, a put of %d bytes waits for encoding", async (sizeBytes) => {
   await startFull();
   await setCode(0);
   cluster.runtime.advance(1_000);
