@@ -1,5 +1,6 @@
 /** A SuperNode that has been replaced (P17), and how a rebuilt SuperNode treats DataNodes that it does not know. */
 import { expect, test } from "bun:test";
+import { otherLevelError, STORE_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
 import type { ClusterMap, JoinRequest } from "../../src/core/wire/generated/messages.ts";
 import { SuperNodeFront } from "../../src/supernode/front.ts";
 import { GenerationGuard, refuseIfServed } from "../../src/supernode/recovery/generation-guard.ts";
@@ -146,6 +147,10 @@ test("disks that DataNodes are using cannot all have been restored from a snapsh
   const { map } = cluster.superNode;
   const check = () => codeFrom(cluster.until(refuseIfServed(cluster.runtime, cluster.control, map)));
   expect(await check()).toBeUndefined();
+  cluster.control.maps.set(cluster.node(2).grpc, () => {
+    throw otherLevelError("CLUSTER_UNREACHABLE", { server: STORE_LEVEL - 1, caller: STORE_LEVEL });
+  });
+  expect(await check()).toBe("WRONG_STATE");
   have(cluster, map);
   expect(await check()).toBe("WRONG_STATE");
 });

@@ -21,6 +21,7 @@ import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import { nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
+import { otherLevelIn } from "../../core/cluster/levels/store-level.ts";
 import { isAnotherIncarnation } from "../../core/cluster/map/lineage.ts";
 import { isNewerMap } from "../../core/cluster/map/map.ts";
 import { hasSeveral, isRemovedMember, memberWith } from "../../core/cluster/map/supernodes.ts";
@@ -163,10 +164,12 @@ export async function refuseIfLeftOut(runtime: Runtime, control: ControlDialer, 
 
 /**
  * Checks that a snapshot may be restored, which requires that no DataNode runs.
- * @throws QdfsError WRONG_STATE: a member of the map answers
+ * @throws QdfsError WRONG_STATE: a member of the map answers, even if only to refuse this store level
  */
 export async function refuseIfServed(runtime: Runtime, control: ControlDialer, map: ClusterMap): Promise<void> {
-  const running = (await mapsAt(runtime, control, map)).map(([name]) => name);
+  const running: string[] = [];
+  const maps = await mapsAt(runtime, control, map, [], (name) => running.push(name));
+  running.push(...maps.map(([name]) => name));
   if (running.length === 0) return;
   throw new QdfsError(
     "WRONG_STATE",
@@ -176,29 +179,37 @@ export async function refuseIfServed(runtime: Runtime, control: ControlDialer, m
 
 /**
  * The maps of the members that answer within PROBE_MS, and of the DataNodes at further addresses. Ignores nodes of other clusters
- * that use a member's address now.
+ * that use a member's address now. `onOtherLevel` gets the names of those that run, but have another store level (P45).
  */
 export async function mapsAt(
   runtime: Runtime,
   control: ControlDialer,
   { clusterId, nodes }: ClusterMap,
   elsewhere: Iterable<string> = [],
+  onOtherLevel?: (name: string) => void,
 ): Promise<readonly (readonly [string, ClusterMap])[]> {
   const names = new Map([...elsewhere].map((address) => [address, address]));
   for (const { number, grpc } of nodes) names.set(grpc, nodeName(number));
   const answers = [...names].map(async ([address, name]) => {
-    const map = await withTimeout(runtime.timers, PROBE_MS, mapAt(runtime, control, address));
+    const asking = mapAt(runtime, control, address, () => onOtherLevel?.(name));
+    const map = await withTimeout(runtime.timers, PROBE_MS, asking);
     return map?.clusterId === clusterId ? [[name, map] as const] : [];
   });
   return (await Promise.all(answers)).flat();
 }
 
-async function mapAt(runtime: Runtime, control: ControlDialer, address: string): Promise<ClusterMap | undefined> {
+async function mapAt(
+  runtime: Runtime,
+  control: ControlDialer,
+  address: string,
+  onOtherLevel: () => void,
+): Promise<ClusterMap | undefined> {
   const connection = control.connect(address);
   try {
     return (await connection.getMap()).map;
   } catch (error) {
     if (!isOperatingFailure(error)) throw error;
+    if (otherLevelIn(error) !== undefined) onOtherLevel();
     runtime.log.debug(`${address} did not report its map`, { error });
     return undefined;
   } finally {
