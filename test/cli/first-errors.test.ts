@@ -49,6 +49,11 @@ test("a new cluster is suggested only for an address on this machine", () => {
   for (const address of ["db:7000", "qdfs1-abc@127.0.0.1:7000"]) expect(advice(address)).not.toContain("qdfs up");
 });
 
+test("no start is suggested while a server of another store level runs", () => {
+  const error = new QdfsError("CLUSTER_UNREACHABLE", "", { isKnown: true, otherLevel: 0 });
+  for (const address of ["127.0.0.1:7000", "db:7000"]) expect(howToStart(error, [address])).toBeUndefined();
+});
+
 test("a single copy is suggested only for a new cluster on this machine that it would complete", () => {
   const waiting = { ...mapOf({ grpc: "127.0.0.1:5001" }), partitions: [] };
   expect(howToComplete(waiting)).toMatch(/`qdfs datanode --port 5002`.*--quorum n=1/s);

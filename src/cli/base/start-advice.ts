@@ -12,8 +12,8 @@ const OTHER_PORTS: Readonly<Record<number, string>> = { 9000: "S3", 9001: "the c
 
 /** How to start the cluster at these addresses, if `error` says that none of its servers answers. */
 export function howToStart(error: unknown, addresses: readonly string[]): string | undefined {
-  const { isKnown } = detailsOf(error, "CLUSTER_UNREACHABLE");
-  if (isKnown === undefined) return undefined;
+  const { isKnown, otherLevel } = detailsOf(error, "CLUSTER_UNREACHABLE");
+  if (isKnown === undefined || otherLevel !== undefined) return undefined;
   const [only = "", other] = addresses;
   const typed = !isKnown && other === undefined && isAddress(only) ? parseAddress(only) : undefined;
   if (typed !== undefined && typed.port in OTHER_PORTS) {
