@@ -69,7 +69,9 @@ for (const [kind, account] of [
       await keys.put({ ...WRITER, name: "camera" }, { accessKey: "taken", secretKey: "another-secret" });
       if (kind === "an upgraded") {
         await keys.put({ ...WRITER, name: "chart-s3-000000000000" }, { accessKey: "replaced", secretKey: "another-secret" });
-        await keys.put({ ...WRITER, name: account }, { accessKey: "first", secretKey: "the-first-secret" });
+        await keys.put({ ...WRITER, name: account }, { accessKey: "old", secretKey: "the-old-secret" });
+        expect((await setUp("old", "the-old-secret")).stderr).toContain("A new access key can");
+        expect((await keys.list()).filter(({ policies }) => policies).map(({ accessKey }) => accessKey)).not.toContain("old");
       }
 
       await expectRoot("first", "the-first-secret");
