@@ -12,7 +12,7 @@ import { checkedMap } from "../../src/core/cluster/levels/check-map.ts";
 import { STORE_LEVEL } from "../../src/core/cluster/levels/store-level.ts";
 import { HEDGE_MS } from "../../src/core/limits.ts";
 import { HeardCounter } from "../../src/core/register/heard-counter.ts";
-import type { ClusterMap } from "../../src/core/wire/generated/messages.ts";
+import { type ClusterMap, SecurityMode } from "../../src/core/wire/generated/messages.ts";
 import { codeFrom } from "../support/refusal.ts";
 import { temporaryDirs } from "../support/temporary-dirs.ts";
 import { testCluster, testMap, testNode } from "./fakes.ts";
@@ -215,6 +215,18 @@ test("a cache file of an older program counts only for addresses that its map co
   expect(await cache.find(["tunnel:7000"])).toBeUndefined();
   await cache.keep(testMap({ version: 2 }), ["super:1"]);
   expect(await cache.find(["tunnel:7000"])).toBeUndefined();
+});
+
+test("an old cache file of a secure cluster does not count for the addresses of others", async () => {
+  const directory = freshDirectory();
+  const cache = new FileMapCache(directory, new FakeRuntime().random);
+  const map = testMap({ security: { mode: SecurityMode.SECURE, recovery: Buffer.of(1) } });
+  await cache.keep(map, ["n3:1"]);
+  const file = join(directory, "c1.map.json");
+  const { servers: _, ...older } = JSON.parse(readFileSync(file, "utf8"));
+  writeFileSync(file, JSON.stringify(older));
+  expect((await cache.find(["n3:1"]))?.clusterId).toBe("c1");
+  expect(await cache.find(["elsewhere:7000"])).toBeUndefined();
 });
 
 test("an address stands for the cluster that was last verified there, whichever map has changed last", async () => {
