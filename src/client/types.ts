@@ -68,7 +68,7 @@ export interface FileClient {
   /**
    * Changes what is given of the current version, in place. Changes of different attributes never undo each other.
    * @throws QdfsError VERSION_DIFFERS: `version` is not current; BAD_USAGE: too much metadata; NOT_ALLOWED: the metadata of a
-   * locked version; WRONG_STATE: a server must be upgraded first; and as `put`
+   * locked version; and as `put`
    */
   setAttributes(path: string, version: ExpectedVersion, changes: AttributeChanges, options?: OperationOptions): Promise<void>;
   /** The versions that are kept, newest first, including tombstones. @throws QdfsError NOT_FOUND, QUORUM_UNAVAILABLE */

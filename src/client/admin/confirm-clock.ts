@@ -20,7 +20,6 @@ export async function confirmClock({ holder }: ReadPorts, timeMs: number): Promi
       return { node, outcome: changed ? "confirmed" : "unchanged" };
     } catch (error) {
       if (!(error instanceof QdfsError)) throw error;
-      if (error.code === "NOT_ALLOWED") return { node, outcome: "unchanged" }; // an older version always follows its clock
       if (error.code === "CLUSTER_UNREACHABLE" || error.code === "CLUSTER_WAITING") return { node, outcome: "absent" };
       throw error.code === "WRONG_STATE" ? new QdfsError("WRONG_STATE", `${node}: ${error.message}`) : error;
     }

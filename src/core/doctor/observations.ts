@@ -22,9 +22,9 @@ export interface ServerAnswer {
   readonly clockErrorMs: number;
   /** How far the cluster time of this server is ahead of our clock. Undefined if it has none. */
   readonly timeAheadMs?: number;
-  /** Only from a DataNode of version 0.4 or later. */
+  /** Only from a DataNode. */
   readonly clock?: ClockReport;
-  /** Only from a SuperNode of `qdfs server` 0.8 or later: HOST:PORT of the DataNode on the same disk. */
+  /** Only from a SuperNode of `qdfs server`: HOST:PORT of the DataNode on the same disk. */
   readonly beside?: string;
   readonly generation: number;
   readonly mapVersion: number;

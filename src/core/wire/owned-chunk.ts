@@ -1,7 +1,6 @@
 /**
  * Names of rows in the chunk index. A row is a chunk and one of its owners, and its name is `CHUNK OWNER`. Scans and comparisons
- * go through the rows in the order of these names. A chunk alone, as programs before format level 2 name a row, is a place after
- * all rows of the chunk.
+ * go through the rows in the order of these names. A chunk alone is a place after all rows of the chunk.
  */
 import type { ChunkId, Path } from "../base/ids.ts";
 

@@ -121,7 +121,7 @@ export class Witness implements DiskWitness {
     if (!areIncarnations(runs) || !isId(diskId))
       return new QdfsError("BAD_REQUEST", `${nodeName(node)} has sent an invalid description of its disk`);
     const known = this.#heard.get(node);
-    const isSame = known?.diskId === diskId || !known?.diskId || diskId === ""; // older versions do not name the disk
+    const isSame = known?.diskId === diskId || !known?.diskId || diskId === ""; // an old record does not name the disk
     const heard = isSame ? known : undefined; // the map decides between two disks
     const member = nodeOf(this.#options.map(), node);
     const problem = validateLineage(heard, runs) ?? validateLineage(heardOf(member.run), runs);
