@@ -26,12 +26,14 @@ test("a secure cluster needs no flag, and neither does one that is on the networ
     expect(mayListen({ host: "::" }, cluster(node))).toBe(true);
 });
 
-test("a server beyond loopback is a problem for the doctor in an open cluster, and only there", () => {
+test("a server beyond loopback is a problem for the doctor unless the cluster is secure", () => {
   const healthy = observationsOf();
   const [[number, node]] = healthy.nodes;
   const nodes = new Map(healthy.nodes).set(number, { ...node, answer: { ...node.answer, isExposed: true } });
   const open = diagnose({ ...healthy, nodes });
   expect([isHealthy(diagnose(healthy)), isHealthy(open)]).toEqual([true, false]);
   expect(open.find(({ kind }) => kind === "open-to-network")?.examples).toEqual([node.name]);
-  expect(isHealthy(diagnose({ ...healthy, nodes, map: { ...healthy.map, security: { mode: SecurityMode.SECURE } } }))).toBe(true);
+  const isHealthyIn = (mode: SecurityMode) =>
+    isHealthy(diagnose({ ...healthy, nodes, map: { ...healthy.map, security: { mode } } }));
+  expect([SecurityMode.MIXED, SecurityMode.SECURE].map(isHealthyIn)).toEqual([false, true]);
 });
