@@ -5,7 +5,7 @@
 import { connect, type Socket } from "node:net";
 import { addressesIn } from "../../core/access/token.ts";
 import { withTimeout } from "../../core/base/concurrency/timeout.ts";
-import { QdfsError } from "../../core/base/errors.ts";
+import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import { parseJson } from "../../core/base/json.ts";
 import { formatAddress, parseAddress } from "../../core/base/units.ts";
 import { DISK_FAULTS, type DiskProblem } from "../../core/cluster/health/disk-problem.ts";
@@ -16,6 +16,8 @@ import { processTimers } from "./time-limit.ts";
 
 const DEFAULT_PORT = 7000;
 const ANSWER_BYTES_MAX = 256 * 1024;
+
+type Mode = "open" | "mixed" | "secure";
 
 /**
  * The record of the `qdfs server` on this machine, or undefined if none with a list runs on this port. QDFS_SERVER_DIR names one
@@ -30,10 +32,18 @@ export async function findLocalMachine(port = DEFAULT_PORT): Promise<MachineReco
 /** The record of a machine with a list, or the token of a secure store with one directory. @throws as findLocalMachine */
 async function findCredentials(port: number): Promise<MachineRecord | string | undefined> {
   const named = process.env.QDFS_SERVER_DIR;
-  const answer: LocalAnswer | undefined = named
-    ? { directories: [named], problems: [] }
-    : await askForDirectories(port, () => needsNoToken(port));
+  if (named) return await credentialsIn({ directories: [named], problems: [] });
+  let mode: Mode | undefined;
+  const answer = await askForDirectories(port, async () => {
+    mode = await modeAt(port);
+    return mode === "open";
+  });
   if (answer === undefined) return undefined;
+  // A mixed cluster also serves callers without a token, but only an administrator can make it secure or open.
+  return mode === "mixed" ? await credentialsIn(answer).catch(ignoreFailure) : await credentialsIn(answer);
+}
+
+async function credentialsIn(answer: LocalAnswer): Promise<MachineRecord | string> {
   const { problems, onlyDisk, tokenIn } = answer;
   // A command must not touch a disk that may hang.
   const paths = tokenIn === undefined || onlyDisk?.fault === "hung" ? answer.directories : [tokenIn];
@@ -100,7 +110,7 @@ export async function askForOnlyDisk(port: number): Promise<DiskProblem | undefi
 
 /**
  * Undefined: the default address applies. This runs before every command that names no cluster, so it loads no HTTP client.
- * Any program can listen on the machine port. It is not even asked if that could delay or divert a command that needs no token.
+ * Any program can listen on the machine port. It is not even asked if that could delay or divert a command to an open cluster.
  */
 async function askForDirectories(port: number, isNeedless?: () => Promise<boolean>): Promise<LocalAnswer | undefined> {
   const socket = connect({ host: "127.0.0.1", port: port + MACHINE_PORT_OFFSET }).on("error", () => {});
@@ -147,12 +157,14 @@ function asDiskProblem(value: unknown): DiskProblem | undefined {
   );
 }
 
-/** Whether the server at the default address belongs to an open or mixed cluster. */
-async function needsNoToken(port: number): Promise<boolean> {
+/** The security of the cluster at the default address. Undefined: no server answers there. */
+async function modeAt(port: number): Promise<Mode | undefined> {
   const { findHttpPort } = await import("../../adapters/transport/server-hints.ts");
   try {
-    return (await findHttpPort(`127.0.0.1:${port}`, AbortSignal.timeout(CONNECT_MS)))?.isPlain ?? true;
+    const { isPlain = true, server } = (await findHttpPort(`127.0.0.1:${port}`, AbortSignal.timeout(CONNECT_MS))) ?? {};
+    if (!isPlain) return "secure";
+    return server === undefined ? "open" : "mixed";
   } catch {
-    return false;
+    return undefined;
   }
 }

@@ -31,12 +31,13 @@ async function find(superNode, directories, errorField = "code") {
   }
 }
 
-test("the machine port is not asked if the cluster at the default address needs no token", async () => {
+test("the machine port is not asked if the cluster at the default address is open, and a mixed one needs no token", async () => {
   const root = newDirectory();
   writeMachineRecord(root, RECORD, undefined);
   const [open, mixed, secure] = [redirect("http"), redirect("http", "sn-1"), redirect("https", "sn-1")];
   expect(await find(open, [root])).toEqual([undefined, 0]);
-  expect(await find(mixed, [root])).toEqual([undefined, 0]);
+  expect(await find(mixed, [root])).toEqual([RECORD, 1]);
+  expect(await find(mixed, [newDirectory()])).toEqual([undefined, 1]);
   expect(await find(secure, [root])).toEqual([RECORD, 1]);
 });
 
