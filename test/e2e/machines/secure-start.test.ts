@@ -133,8 +133,36 @@ test.if(LONG)("closing a store again brings back no root key that was replaced m
   await startWith([], keys[0]);
   expect(await startWith(["--secure"], keys[1], ["mixed"])).toEqual([false, true, false]);
   expect(await startWith(["--secure"], undefined, ["mixed", "open"])).toEqual([false, true, false]);
+  expect(await startWith([])).toEqual([false, true, false]);
   expect(await startWith([], keys[2])).toEqual([false, false, true]);
   expect(await startWith(["--secure"])).toEqual([false, false, true]);
+});
+
+test.if(LONG)("a revoked S3 key stays revoked when a store is opened and closed again", async () => {
+  using home = scratch();
+  const store = await storeIn(home.path, "server");
+  const create = async (name: string): Promise<Key> =>
+    JSON.parse((await store.withoutToken("key", "create", "--name", name, "--json")).split("\n")[0]);
+  let keys: Key[];
+  {
+    await using _ = await store.start([], GIVEN_ENV);
+    keys = [await create("early"), await create("late"), await create("kept")];
+  }
+  {
+    await using _ = await store.start(["--secure"]);
+    await store.asOwner("key", "revoke", "early");
+    await store.asOwner("key", "create", "--name", "limited", "--prefix", "/photos", "--signature-v2");
+    await store.asOwner("security", "mixed");
+    expect(await store.asOwner("security", "open")).toContain("so replace them: limited\n");
+  }
+  {
+    await using server = await store.start([]);
+    expect(await Promise.all(keys.map(server.accepts))).toEqual([false, true, true]);
+    await store.withoutToken("key", "revoke", "late");
+  }
+  await using server = await store.start(["--secure"]);
+  expect(await Promise.all([...keys, GIVEN].map(server.accepts))).toEqual([false, false, true, true]);
+  expect(await store.asOwner("key", "ls")).toContain("limited");
 });
 
 test.if(LONG)("an encrypted store has no readable secret on its disk, and none in the arguments of its servers", async () => {

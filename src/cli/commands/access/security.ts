@@ -2,6 +2,7 @@ import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { andList } from "../../../core/base/text.ts";
+import { ROOT_ACCOUNT } from "../../../core/cluster/accounts.ts";
 import { SecurityMode } from "../../../core/wire/generated/messages.ts";
 import { OPEN_KEYS_ENDED } from "../../../frontends/iam/keys/open-keys.ts";
 import { ClientCommand } from "../../base/base-command.ts";
@@ -16,7 +17,8 @@ async function setMode(client: Client, output: Output, mode: SecurityMode): Prom
   const before = client.map.security?.mode;
   await client.setSecurity(mode);
   if (mode !== SecurityMode.SECURE || before === mode) return;
-  output.notice(OPEN_KEYS_ENDED);
+  // `qdfs server` and `qdfs up` have carried their keys over.
+  if (!(await client.accounts()).some(({ name }) => name === ROOT_ACCOUNT)) output.notice(OPEN_KEYS_ENDED);
   await warnOfLapsedPolicies(client, output);
 }
 
@@ -85,18 +87,29 @@ class SecurityOpenCommand extends ClientCommand {
     details: `
       Turns authentication off in a mixed cluster. Restart the servers one at a time afterwards, so that they stop using TLS.
 
-      S3 users keep their secret keys, which all users of the open cluster can then read.
+      S3 users keep their secret keys, which all users of the open cluster can then read. So do the root key of \`qdfs server\` and
+      \`qdfs up\`, and their other S3 keys that have no limits and allow Signature Version 2. The command names the keys that stop working.
     `,
     examples: [["Stop using tokens and TLS", "$0 security open"]],
   });
 
   override async run(output: Output): Promise<Exit> {
+    const [{ carryBack }, { administratorOf }, { realRuntime }] = await Promise.all([
+      import("../../serve/carry-over.ts"),
+      import("../../administration/administrator.ts"),
+      import("../../../adapters/runtime/runtime.ts"),
+    ]);
     await this.withClient(async (client) => {
       const users = await usersOf(client);
-      if (await users.carryOverToOpen(() => setMode(client, output, SecurityMode.OPEN)))
-        output.notice(
-          "the S3 users keep their secret keys, which all users of the open cluster can now read. Restart the gateways",
-        );
+      const addresses = this.addresses();
+      const leftOut = await carryBack(administratorOf(client, addresses, realRuntime("quiet")), addresses, async () => {
+        if (await users.carryOverToOpen(() => setMode(client, output, SecurityMode.OPEN)))
+          output.notice(
+            "the S3 users keep their secret keys, which all users of the open cluster can now read. Restart the gateways",
+          );
+      });
+      if (leftOut.length > 0)
+        output.notice(`these S3 keys work only while the cluster is secure, so replace them: ${andList(leftOut)}`);
       await showUnadoptedUsers(client, output);
     });
     output.row(

@@ -44,9 +44,13 @@ export function isSameKey(a: AccessKey, b: AccessKey): boolean {
 
 const Key = v.object({ accessKey: v.string(), secretKey: v.string() });
 /** `v.custom` returns each key as it is stored, with any fields of a newer release. */
-const StoredKeys = v.object({ keys: v.pipe(v.array(v.custom<OpenKey>((key) => v.is(Key, key))), v.readonly()) });
+const StoredKeys = v.object({
+  keys: v.pipe(v.array(v.custom<OpenKey>((key) => v.is(Key, key))), v.readonly()),
+  /** The accounts whose keys `qdfs security open` has copied here. If present, the keys are newer than the accounts. */
+  copiedAccounts: v.optional(v.pipe(v.array(v.string()), v.readonly())),
+});
 
-function storedKeys(client: Client) {
+export function storedKeys(client: Client) {
   return new StoredValue(client, ACCESS_KEYS, json(StoredKeys, "the stored access keys"));
 }
 
@@ -62,7 +66,7 @@ export async function changeOpenKeys(
 ): Promise<readonly OpenKey[]> {
   const after = await storedKeys(client).update((before) => {
     const keys = changed(before?.keys);
-    return before && JSON.stringify(keys) === JSON.stringify(before.keys) ? before : { keys };
+    return before && JSON.stringify(keys) === JSON.stringify(before.keys) ? before : { ...before, keys };
   });
   return after.keys;
 }
