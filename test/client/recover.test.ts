@@ -15,6 +15,14 @@ test("the survivor of three machines continues with one copy, and may lack write
   });
 });
 
+test("servers that only run another release are not given up", () => {
+  const { superNodes, nodes, ...rest } = observedMembers({ nodes: 3, hosts: [..."abc"], leader: 0, away: [2, 3], dead: [2, 3] });
+  const oldSuperNode = superNodes.map((one) => (one.name === "sn-3" ? { ...one, otherLevel: 0 } : one));
+  const oldDataNode = new Map(nodes).set(2, { ...nodes.get(2), otherLevel: 0 });
+  expect(() => planRecovery({ ...rest, nodes, superNodes: oldSuperNode })).toThrow("sn-3 runs an older qdfs");
+  expect(() => planRecovery({ ...rest, nodes: oldDataNode, superNodes })).toThrow("dn-2 runs an older qdfs");
+});
+
 test("with enough surviving machines, the quorum stays", () => {
   const { quorum, losing } = plan({ nodes: 5, hosts: [..."abcde"], away: [2, 3], dead: [2, 3] });
   expect([quorum.n, losing]).toEqual([3, 2]);

@@ -2,8 +2,15 @@
 
 import { CONTROL_CALLS, callRefusalOf } from "../../core/access/control-calls.ts";
 import { withoutAccounts } from "../../core/access/map-signature.ts";
+import { QdfsError } from "../../core/base/errors.ts";
 import { checkedMap } from "../../core/cluster/levels/check-map.ts";
-import { requireSameLevel, STORE_LEVEL, storeLevelOf, tooOldError } from "../../core/cluster/levels/store-level.ts";
+import {
+  formatOtherLevel,
+  requireSameLevel,
+  STORE_LEVEL,
+  storeLevelOf,
+  tooOldError,
+} from "../../core/cluster/levels/store-level.ts";
 import type { Caller, Credentials, Handlers } from "../../core/ports.ts";
 import {
   type AnswerOf,
@@ -56,6 +63,10 @@ function served<Name extends CallName>(
         throw refusal;
       }
       if (name === "getMap" && level < ownLevel) await refuseOnceRaised(api, caller, ownLevel);
+      // Before a SuperNode continues without the others, it asks for their status (P32). One that tells no level takes every
+      // other error to mean that they have ended. Its clients go on to the next SuperNode after either error.
+      if (name === "status" && level === 0)
+        throw new QdfsError("SUPERSEDED", `a SuperNode of this cluster ${formatOtherLevel({ server: ownLevel, caller: level })}`);
       requireSameLevel("CLUSTER_UNREACHABLE", { server: ownLevel, caller: level });
       const asked = request.decode(bytes);
       const reply: AnswerOf<Name> = await handler.call(api, asked, caller);

@@ -26,6 +26,7 @@ import {
   observedSuperNodes,
   survivingMinority,
 } from "../../core/doctor/supernodes.ts";
+import { upgradeFinding } from "../../core/doctor/upgrade.ts";
 import { type ClusterMap, LeaveStep, type Node, NodeState } from "../../core/wire/generated/messages.ts";
 import { ARRIVAL_MS, type OperatorPorts, poll } from "./replace.ts";
 
@@ -54,6 +55,7 @@ export interface RecoveryPlan {
  * @throws QdfsError WRONG_STATE: a recovery is not needed, not safe, or not possible
  */
 export function planRecovery(observations: Observations, onlySuperNodes = false): RecoveryPlan {
+  refuseDuringUpgrade(observations);
   const { map } = observations;
   const members = observedSuperNodes(observations);
   const [up, silent] = [members.filter(isAnswering), members.filter((member) => !isAnswering(member))];
@@ -124,6 +126,12 @@ export function lostMachines(map: ClusterMap, { survivor, lostNodes }: RecoveryP
 export function disksOfLostMachines(map: ClusterMap, plan: RecoveryPlan): string[] {
   const lost = lostMachines(map, plan);
   return map.nodes.filter((node) => lost.includes(machineOf(node))).map(({ diskId }) => diskId);
+}
+
+/** A server of another store level does not answer this program, but it is not lost (P45). */
+function refuseDuringUpgrade(observations: Observations): void {
+  const unfinished = upgradeFinding(observations);
+  if (unfinished !== undefined) throw refusal(`${unfinished.what}. Finish the upgrade first`);
 }
 
 function isAnswering({ silence }: ObservedSuperNode): boolean {

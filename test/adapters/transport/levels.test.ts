@@ -33,6 +33,7 @@ function controlOf(storeLevel: number) {
     getMap: async () => ({ map, loads: [], counter: 0, wallMs: 0, version: "" }),
     join: handler("join"),
     leave: handler("leave"),
+    status: handler("status"),
   };
 }
 
@@ -103,6 +104,12 @@ test("an older client is told to stop only once the map has the new level", asyn
   const codeAt = async (level: number) =>
     (await refusalOf(start({ control: controlOf(level) }), "POST", "/qdfs.v1.Cluster/GetMap"))[0];
   expect([await codeAt(OLDER), await codeAt(STORE_LEVEL)]).toEqual(["CLUSTER_UNREACHABLE", "CLIENT_TOO_OLD"]);
+});
+
+test("a SuperNode that tells no level learns that this one has not ended", async () => {
+  const address = start({ control: controlOf(STORE_LEVEL) });
+  expect(await refusalOf(address, "POST", "/qdfs.v1.SuperNode/Status")).toEqual(["SUPERSEDED", "newer"]);
+  expect(await refusalOf(address, "POST", `/qdfs.v1.SuperNode/Status/level-${NEWER}`)).toEqual(["CLUSTER_UNREACHABLE", "older"]);
 });
 
 test("a server that does not know the path counts as older, and its chunks do not count as missing", async () => {

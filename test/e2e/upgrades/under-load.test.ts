@@ -10,7 +10,7 @@ import { LONG } from "../../support/long.ts";
 import { RELEASE_0_10_0, releaseOf } from "../../support/old-release.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
 import { BUCKET, untilSettled } from "../machine-objects.ts";
-import { ROOT_KEY, TestNetwork, WITH_MACHINES } from "../machines.ts";
+import { ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { Load } from "./load.ts";
 import { Server, Store } from "./store.ts";
 
@@ -48,6 +48,29 @@ test.if(WITH_MACHINES).each([
   await load.untilPuts(40, "acknowledged");
   await load.check(gateways[0]);
   for (const run of runs) expect(run.log()).not.toContain(REPLACES);
+});
+
+test.if(WITH_MACHINES)("a forgotten machine cannot give up the upgraded ones", async () => {
+  await using network = await TestNetwork.create(3);
+  const [forgotten, ...others] = network.machines;
+  const args = network.list(3);
+  for (const machine of network.machines) machine.binary = releaseOf(RELEASE_0_10_0.commit);
+  await network.startAll(args);
+  await untilSettled(forgotten, 3);
+  const upgrade = async (machines: readonly TestMachine[]) => {
+    await Promise.all(machines.map((machine) => machine.stop()));
+    for (const machine of machines) machine.binary = builtBinary();
+    await network.startAll(args, machines);
+  };
+  await upgrade(others);
+  await others[0].shell(`echo later | ${builtBinary()} put - /file`);
+
+  expect(await forgotten.run(["recover", "--accept-loss"])).toMatchObject({
+    stderr: expect.stringContaining("Upgrade qdfs on this machine"),
+  });
+  await upgrade([forgotten]);
+  await untilSettled(forgotten, 3);
+  expect(await forgotten.ok(["cat", "/file"])).toBe("later\n");
 });
 
 /** A cluster with one SuperNode, and a gateway of each version. */
