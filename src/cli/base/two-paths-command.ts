@@ -125,6 +125,8 @@ export abstract class TwoPathsCommand extends WriteCommand {
       const areSeveral = sources.length > 1;
       if (areSeveral && this.asNamed) throw new QdfsError("BAD_USAGE", "-T takes one source");
       const target = areSeveral ? await resolveDirectory(client, output, typed) : typed;
+      for (const { path } of this.refusesDirectory === undefined ? named : [])
+        if (path.endsWith("/*")) await this.#checkBucketCopy(client, path.slice(0, -"/*".length) || ROOT, target.path);
       await this.checkCommand(client, output, named, sources, target.path);
       const current = new Set(sources.filter(({ version }) => version === 0 && !moment).map(({ path }) => path));
       const targets = areSeveral ? sources.map(({ path }) => markerOf(target.path) + baseName(path)) : [];
@@ -194,6 +196,12 @@ export abstract class TwoPathsCommand extends WriteCommand {
     }
   }
 
+  async #checkBucketCopy(client: Client, from: Path, to: Path): Promise<void> {
+    if (this.acceptsWiderAccess) return;
+    const { checkBucketCopy } = await import("../locations/bucket-copy.ts");
+    await checkBucketCopy({ client, directory: from }, { client, directory: to });
+  }
+
   /** This is not atomic as a whole: meanwhile, others see some files under A and some under B. */
   async #carryTree(job: Job, from: Path, to: Path): Promise<void> {
     const { client, output } = job;
@@ -201,10 +209,7 @@ export abstract class TwoPathsCommand extends WriteCommand {
       throw new QdfsError("BAD_USAGE", `${from} cannot go into itself (${to})`, { from, to });
     const source = new ClusterSide(client, from, { moment: this.moment });
     await claimTree(job, source, to);
-    if (!this.acceptsWiderAccess) {
-      const { checkBucketCopy } = await import("../locations/bucket-copy.ts");
-      await checkBucketCopy({ client, directory: from }, { client, directory: to });
-    }
+    await this.#checkBucketCopy(client, from, to);
     await this.checkTree(client, output, from, to);
     const report = new BatchReport(output);
     const by = author();

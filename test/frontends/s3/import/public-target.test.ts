@@ -10,6 +10,7 @@ import { copyBucket } from "../../../../src/frontends/s3/import/copy-bucket.ts";
 import { beginMirror } from "../../../../src/frontends/s3/mirror/begin.ts";
 import { RemoteBucket } from "../../../../src/frontends/s3-client/remote-bucket.ts";
 import { xml } from "../../../../src/frontends/s3-protocol/xml.ts";
+import { runCli } from "../../../cli/run-cli.ts";
 import { BUCKET, openSite } from "../mirror/site.ts";
 import { ServedS3 } from "../served.ts";
 
@@ -102,6 +103,17 @@ test("cp, mv and sync check whole buckets, but no folder", async () => {
     ["/", "/"],
   ])
     await check(from, to);
+});
+
+test("a pattern for all of a bucket counts as the bucket", async () => {
+  const run = (...words: string[]) => runCli([...words, "--supernode", s3.client.map.supernodes.join()]);
+  const refusal = { stderr: expect.stringContaining("nothing was copied into the bucket site") };
+  expect(await run("cp", "-r", "/private/*", "/site/all/")).toMatchObject(refusal);
+  expect(await run("mv", "/private/*", "/site/all/")).toMatchObject(refusal);
+  expect(await s3.client.head("/site/all/a")).toBeUndefined();
+  await run("cp", "-r", "/private/site/*", "/site/folder/");
+  await run("cp", "-r", "/private/*", "/site/all/", "--accept-wider-access");
+  for (const path of ["/site/folder/a", "/site/all/a"]) expect(await s3.client.head(path)).toBeDefined();
 });
 
 test("a mirror does not begin in a public bucket unless that is accepted", async () => {
