@@ -65,7 +65,7 @@ class FileVersionsView implements View {
     return { type: typeOf(version), version: shown, inline, register, view: this };
   }
 
-  /** Whoever takes over a name owns its directory of versions. That must not open what the earlier owner has closed or deleted. */
+  /** Whoever takes over a name owns its directory of versions, but gets nothing that was closed or deleted before. */
   async #withLaterLimits(register: Path, version: Version): Promise<Version> {
     const newest = await versionsOf(this.#client, register, { limit: EXAMINED_VERSIONS });
     const since = newest.slice(0, newest.findIndex((one) => one.version === version.version) + 1);
