@@ -8,6 +8,8 @@ import type { Runtime } from "../../core/ports.ts";
 import { SecurityMode } from "../../core/wire/generated/messages.ts";
 import { drawKey, type OpenKey, storedKeys } from "../../frontends/iam/keys/open-keys.ts";
 import { openRights, S3Keys } from "../../frontends/iam/keys/s3-keys.ts";
+import { handOverPolicies } from "../../frontends/iam/policy/authors.ts";
+import { isAuthor } from "../../frontends/iam/policy/policies.ts";
 import { ensureUsersAccount, readSnapshot } from "../../frontends/iam/users/account.ts";
 import { UserAdministration } from "../../frontends/iam/users/administration.ts";
 import type { Administrator } from "../../host/provisioning/administrator.ts";
@@ -92,6 +94,11 @@ export async function carryBack(
     throw new QdfsError(error.code, `the cluster is open now, but its S3 keys could not be stored again: ${error.message}`, {
       hint: "revoked keys may work again: restart with MINIO_ROOT_USER and MINIO_ROOT_PASSWORD, and check `qdfs key ls`",
     });
+  }
+  // An open cluster knows the author of a bucket policy only by its access key.
+  for (const key of accounts.filter(({ name, policies }) => policies && !leftOut.includes(name) && name !== USERS_ACCOUNT)) {
+    const { accessKey } = key;
+    await handOverPolicies(anonymous, runtime, (author) => isAuthor(author, key, false), { name: accessKey, accessKey });
   }
   return leftOut;
 }

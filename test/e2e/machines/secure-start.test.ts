@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { PutBucketPolicyCommand, S3Client } from "@aws-sdk/client-s3";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { builtBinary, scratch } from "../../support/harness.ts";
@@ -37,7 +38,7 @@ async function storeIn(home: string, command: "server" | "up") {
       const link = Bun.S3Client.presign("a", { endpoint, bucket: "photos", accessKeyId, secretAccessKey, method: "PUT" });
       return (await fetch(link, { method: "PUT", body: "hi" })).ok;
     };
-    return { ...server, said: () => said, accepts };
+    return { ...server, said: () => said, accepts, endpoint };
   };
   return {
     data,
@@ -138,7 +139,7 @@ test.if(LONG)("closing a store again brings back no root key that was replaced m
   expect(await startWith(["--secure"])).toEqual([false, false, true]);
 });
 
-test.if(LONG)("a revoked S3 key stays revoked when a store is opened and closed again", async () => {
+test.if(LONG)("a revoked S3 key stays revoked, and a policy in force, when a store is opened and closed again", async () => {
   using home = scratch();
   const store = await storeIn(home.path, "server");
   const create = async (name: string): Promise<Key> =>
@@ -149,7 +150,12 @@ test.if(LONG)("a revoked S3 key stays revoked when a store is opened and closed 
     keys = [await create("early"), await create("late"), await create("kept")];
   }
   {
-    await using _ = await store.start(["--secure"]);
+    await using server = await store.start(["--secure"]);
+    const credentials = { accessKeyId: GIVEN.accessKey, secretAccessKey: GIVEN.secretKey };
+    const s3 = new S3Client({ endpoint: server.endpoint, region: "us-east-1", forcePathStyle: true, credentials });
+    const Statement = [{ Effect: "Allow", Principal: "*", Action: "s3:GetObject", Resource: "arn:aws:s3:::photos/a" }];
+    await s3.send(new PutBucketPolicyCommand({ Bucket: "photos", Policy: JSON.stringify({ Version: "2012-10-17", Statement }) }));
+    s3.destroy();
     await store.asOwner("key", "revoke", "early");
     await store.asOwner("key", "create", "--name", "limited", "--prefix", "/photos", "--signature-v2");
     await store.asOwner("security", "mixed");
@@ -158,10 +164,12 @@ test.if(LONG)("a revoked S3 key stays revoked when a store is opened and closed 
   {
     await using server = await store.start([]);
     expect(await Promise.all(keys.map(server.accepts))).toEqual([false, true, true]);
+    expect((await fetch(`${server.endpoint}/photos/a`)).status).toBe(200);
     await store.withoutToken("key", "revoke", "late");
   }
   await using server = await store.start(["--secure"]);
   expect(await Promise.all([...keys, GIVEN].map(server.accepts))).toEqual([false, false, true, true]);
+  expect((await fetch(`${server.endpoint}/photos/a`)).status).toBe(200);
   expect(await store.asOwner("key", "ls")).toContain("limited");
 });
 
