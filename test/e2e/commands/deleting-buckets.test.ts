@@ -224,6 +224,15 @@ test("mv names the settings that stay behind, and the command that deletes them"
   expect(await files()).toContain("/archive/page");
 });
 
+test("bucket rm says how to delete the versions that rm -r has left", async () => {
+  await buckets.create("versioned", "");
+  await cluster.ok(["bucket", "set", "versioned", "--versions", "on"]);
+  await cluster.ok(["put", join(local.path, "dist/index.html"), "/versioned/a"]);
+  await cluster.ok(["rm", "-r", "/versioned"]);
+  await follow((await cluster.run(["bucket", "rm", "-c", "home", "versioned"], ELSEWHERE)).stderr, "purge");
+  await cluster.ok(["bucket", "rm", "versioned"]);
+});
+
 test("purge says when it covers the whole cluster", async () => {
   expect((await cluster.ok(["purge", "/"])).stderr).toContain("purging the whole cluster");
 });
