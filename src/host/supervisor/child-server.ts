@@ -6,7 +6,6 @@
 import { QdfsError } from "../../core/base/errors.ts";
 import { parseFailureLine } from "../../core/base/failure.ts";
 import { parseJson } from "../../core/base/json.ts";
-import { parseAddress } from "../../core/base/units.ts";
 import { DRAIN_MS } from "../../core/limits.ts";
 import { BlockedThreads } from "./blocked-threads.ts";
 import { Child } from "./child.ts";
@@ -23,13 +22,7 @@ export interface ChildOptions {
   /** The prefix of the child's lines on stderr, until the child has an id. */
   readonly name: string;
   readonly port: number;
-  /** True if the child keeps its ports across restarts. Otherwise it is given `port` each time. */
-  readonly samePorts: boolean;
   readonly args: readonly string[];
-  /** Further arguments for the child's first start only. */
-  readonly firstArgs?: readonly string[] | undefined;
-  /** Further arguments for all later starts. */
-  readonly laterArgs?: readonly string[] | undefined;
   /** The addresses or token with which the child joins. They are not put on the command line, which all users can read. */
   readonly supernode?: string | undefined;
   /** A wrapper command, such as one that enters a network namespace, to put before the server's command line. */
@@ -47,7 +40,6 @@ export interface ChildOptions {
 export class ChildServer {
   readonly #options: ChildOptions;
   readonly #threads = new BlockedThreads();
-  #failure: QdfsError | undefined;
   #process: Child | undefined;
   #ended: Promise<void> = Promise.resolve();
   #ready: ReadyLine | undefined;
@@ -60,15 +52,6 @@ export class ChildServer {
 
   get name(): string {
     return this.#ready?.id ?? this.#options.name;
-  }
-
-  /** The latest ready line. */
-  get ready(): ReadyLine | undefined {
-    return this.#ready;
-  }
-
-  get role(): "supernode" | "datanode" {
-    return this.#options.role;
   }
 
   /** The ready line of the current process; undefined while it does not serve. */
@@ -86,20 +69,14 @@ export class ChildServer {
     return this.#threads.isBlocked(this.pid, performance.now());
   }
 
-  /** The error with which the last process ended, until another one serves. */
-  get failure(): QdfsError | undefined {
-    return this.#failure;
-  }
-
   /**
    * Starts the server and waits for its ready line.
    * @throws QdfsError why the server ended
    */
   async start(): Promise<ReadyLine> {
     this.#stopping = false;
-    const { role, args: usual, firstArgs = [], laterArgs = [] } = this.#options;
-    const flags = [...usual, ...(this.#ready === undefined ? firstArgs : laterArgs)];
-    const self = [process.execPath, ...programArguments(), role, ...this.#ports(), ...flags, "--json"];
+    const { role, port, args } = this.#options;
+    const self = [process.execPath, ...programArguments(), role, "--port", String(port), ...args, "--json"];
     const { command = [], parent, supernode, say, onDeath } = this.#options;
     const readyLine = Promise.withResolvers<ReadyLine>();
     let failure: QdfsError | undefined;
@@ -127,7 +104,6 @@ export class ChildServer {
     this.#process = child;
     this.#ended = child.exited.then((how) => {
       const served = this.#serving !== undefined && this.#serving.pid === child.pid;
-      this.#failure = failure;
       if (served) this.#serving = undefined;
       if (this.#process === child) this.#process = undefined;
       if (served && !this.#stopping) onDeath(this, failure === undefined ? how : `${how}, ${failure.message}`, failure);
@@ -138,7 +114,6 @@ export class ChildServer {
     }
     this.#ready = ready;
     this.#serving = ready;
-    this.#failure = undefined;
     return ready;
   }
 
@@ -160,17 +135,6 @@ export class ChildServer {
   tell(line: string): void {
     this.#process?.tell(line);
   }
-
-  #ports(): readonly string[] {
-    if (this.#ready !== undefined && this.#options.samePorts) {
-      return ["--port", portOf(this.#ready.grpc), "--http-port", portOf(this.#ready.http)];
-    }
-    return ["--port", String(this.#options.port)];
-  }
-}
-
-function portOf(address: string): string {
-  return String(parseAddress(address).port);
 }
 
 function isReady(value: unknown): value is ReadyLine {

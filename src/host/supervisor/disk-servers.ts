@@ -5,17 +5,12 @@
 
 import { QdfsError } from "../../core/base/errors.ts";
 import { asFailure, worseOf } from "../../core/base/failure.ts";
-import { formatDuration } from "../../core/base/units.ts";
 import type { ReadyLine } from "./child-protocol.ts";
-import { ChildServer } from "./child-server.ts";
-import { isFinalFailure, RestartLoop, type RestartPolicy } from "./restart-loop.ts";
+import type { KeptServer } from "./kept-server.ts";
+import type { RestartPolicy } from "./restart-loop.ts";
+import { isFinalFailure, ServerGroup } from "./server-group.ts";
 
-const RESTARTS: RestartPolicy = {
-  pauseMs: 1_000,
-  pauseMsMax: 300_000,
-  steadyMs: 600_000,
-  isFinal: isFinalFailure,
-};
+const RESTARTS: RestartPolicy = { pauseMs: 1_000, pauseMsMax: 300_000, steadyMs: 600_000 };
 
 export interface Disk {
   readonly dataDir: string;
@@ -35,25 +30,24 @@ export interface DiskServersOptions {
   readonly say: (text: string, server?: string) => void;
 }
 
-/** A disk and the state of its DataNode. */
-interface DiskServer {
-  readonly disk: Disk;
-  child: ChildServer | undefined;
-  /** The DataNode's id, or undefined until it has started serving. */
-  id: string | undefined;
-  readonly restarts: RestartLoop;
-  /** The error after which the DataNode is not restarted. */
-  refused: QdfsError | undefined;
-}
-
 export class DiskServers {
   readonly #options: DiskServersOptions;
-  readonly #servers: readonly DiskServer[];
+  readonly #group: ServerGroup;
   readonly #over = Promise.withResolvers<never>();
 
   constructor(options: DiskServersOptions) {
     this.#options = options;
-    this.#servers = options.disks.map((disk) => this.#serverOf(disk));
+    this.#group = new ServerGroup({
+      policy: RESTARTS,
+      // A DataNode whose keys were revoked may get new ones at its next start.
+      isFinal: (failure, _, hadStarted) => !hadStarted && isFinalFailure(failure),
+      onReady: options.onReady,
+      onEnd: () => {
+        const refusals = this.#group.all().flatMap(({ staysDown, failure }) => (staysDown && failure) || []);
+        if (refusals.length === options.disks.length) this.#over.reject(worstOf(refusals));
+      },
+      say: options.say,
+    });
   }
 
   /**
@@ -61,70 +55,36 @@ export class DiskServers {
    * @throws QdfsError the worst failure, if no DataNode could be started, or none may be started again
    */
   async serve(): Promise<never> {
-    const starts = this.#servers.map(({ restarts }) => ({ restarts, started: restarts.start() }));
+    const starts = this.#options.disks.map((disk) => this.#start(disk));
     // If none starts, the command line is wrong, or the same command is already running. A start on a hung disk never ends.
     await Promise.any(starts.map(({ started }) => started)).catch(({ errors }: AggregateError) => {
       throw worstOf(errors.map(asFailure));
     });
-    for (const { restarts, started } of starts) started.catch((error: unknown) => restarts.failed(error));
+    for (const { server, started } of starts) started.catch(() => server.retry());
     return await this.#over.promise;
   }
 
   /** Drains all DataNodes, and kills those that do not end in time. */
-  async stop(): Promise<void> {
-    for (const { restarts } of this.#servers) restarts.stop();
-    await Promise.all(this.#servers.map(({ child }) => child?.stop()));
-    this.kill();
+  stop(): Promise<void> {
+    return this.#group.stop();
   }
 
   kill(): void {
-    for (const { restarts } of this.#servers) restarts.stop();
-    for (const { child } of this.#servers) void child?.kill();
+    this.#group.kill();
   }
 
-  async #start(server: DiskServer): Promise<void> {
-    const { disk, id } = server;
-    server.child = new ChildServer({
+  #start({ dataDir, port, args }: Disk): { readonly server: KeptServer; readonly started: Promise<ReadyLine> } {
+    const server = this.#group.at(dataDir);
+    const started = server.keep((last) => ({
       role: "datanode",
-      name: id ?? disk.dataDir,
-      port: disk.port,
-      samePorts: false,
+      name: last?.id ?? dataDir,
+      port,
       // A DataNode that has served has data. If its directory is empty now, the disk is not mounted.
-      args: [`--data=${disk.dataDir}`, ...disk.args, ...(id === undefined ? [] : ["--existing"])],
+      args: [`--data=${dataDir}`, ...args, ...(last === undefined ? [] : ["--existing"])],
       supernode: this.#options.supernode,
-      parent: "kept",
-      say: this.#options.say,
-      onDeath: (_, how) => server.restarts.exited(how),
-    });
-    const ready = await server.child.start();
-    server.id = ready.id;
-    this.#options.onReady(ready);
+    }));
+    return { server, started };
   }
-
-  #serverOf(disk: Disk): DiskServer {
-    const restarts = new RestartLoop({
-      policy: RESTARTS,
-      start: () => this.#start(server),
-      onRestart: ({ hadStarted, reason, pauseMs }) => {
-        const what = `${nameOf(server)} ${hadStarted ? "ended" : "did not start"} (${reason})`;
-        this.#options.say(`${what}; restarting it in ${formatDuration(pauseMs)}, the others keep running`);
-      },
-      onGiveUp: (failure) => this.#refused(server, failure),
-    });
-    const server: DiskServer = { disk, child: undefined, id: undefined, restarts, refused: undefined };
-    return server;
-  }
-
-  #refused(server: DiskServer, failure: QdfsError): void {
-    server.refused = failure;
-    this.#options.say(`${nameOf(server)} will not be restarted: ${failure.message}`);
-    const refusals = this.#servers.flatMap(({ refused }) => refused ?? []);
-    if (refusals.length === this.#servers.length) this.#over.reject(worstOf(refusals));
-  }
-}
-
-function nameOf({ id, disk }: DiskServer): string {
-  return id === undefined ? `the DataNode in ${disk.dataDir}` : `${id} in ${disk.dataDir}`;
 }
 
 function worstOf(failures: readonly QdfsError[]): QdfsError {

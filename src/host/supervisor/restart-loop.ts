@@ -4,15 +4,7 @@
  */
 
 import { exponentialMs } from "../../core/base/concurrency/backoff.ts";
-import type { ErrorCode, QdfsError } from "../../core/base/errors.ts";
 import { asFailure } from "../../core/base/failure.ts";
-
-const FINAL: readonly ErrorCode[] = ["NOT_ALLOWED", "ACCESS_DENIED", "DISK_REFUSED", "WRONG_CLUSTER", "WRONG_KEY", "SUPERSEDED"];
-
-/** Whether a server would fail in the same way for as long as it has the same disk and keys. */
-export function isFinalFailure({ code }: QdfsError): boolean {
-  return FINAL.includes(code);
-}
 
 export interface RestartPolicy {
   /** The pause before the first restart. It doubles with each further restart, up to `pauseMsMax`. */
@@ -20,8 +12,6 @@ export interface RestartPolicy {
   readonly pauseMsMax: number;
   /** After the process has served for this long, the backoff is reset. */
   readonly steadyMs: number;
-  /** Whether a start that failed with this error must not be repeated. By default, every start is repeated. */
-  readonly isFinal?: (failure: QdfsError) => boolean;
 }
 
 /** A restart that has been scheduled. */
@@ -38,8 +28,6 @@ export interface RestartLoopOptions {
   /** Starts the process, and resolves when it serves. */
   readonly start: () => Promise<void>;
   readonly onRestart: (restart: Restart) => void;
-  /** Called when the loop gives up because of a final error. */
-  readonly onGiveUp?: (failure: QdfsError) => void;
 }
 
 export class RestartLoop {
@@ -60,18 +48,17 @@ export class RestartLoop {
     this.#servesSinceMs = performance.now();
   }
 
-  /** Schedules a restart of the process, which has exited unexpectedly, unless it has reported a final `failure`. */
-  exited(how: string, failure?: QdfsError): void {
+  /** Schedules a restart of the process, which has exited unexpectedly. */
+  exited(how: string): void {
     const { steadyMs } = this.#options.policy;
     if (this.#servesSinceMs !== undefined && performance.now() - this.#servesSinceMs >= steadyMs) this.#restarts = 0;
     this.#servesSinceMs = undefined;
-    this.#schedule(true, how, failure);
+    this.#schedule(true, how);
   }
 
-  /** Schedules another start after a failed one, unless the error is final. */
+  /** Schedules another start after a failed one. */
   failed(error: unknown): void {
-    const failure = asFailure(error);
-    this.#schedule(false, failure.message, failure);
+    this.#schedule(false, asFailure(error).message);
   }
 
   /** Cancels a scheduled restart and resets the backoff, because the caller is going to start the process. */
@@ -86,12 +73,8 @@ export class RestartLoop {
     clearTimeout(this.#timer);
   }
 
-  #schedule(hadStarted: boolean, reason: string, failure: QdfsError | undefined): void {
+  #schedule(hadStarted: boolean, reason: string): void {
     if (this.#isStopped) return;
-    if (failure !== undefined && this.#options.policy.isFinal?.(failure)) {
-      this.#options.onGiveUp?.(failure);
-      return;
-    }
     const { policy } = this.#options;
     const pauseMs = exponentialMs(policy.pauseMs, this.#restarts, policy.pauseMsMax);
     this.#restarts += 1;

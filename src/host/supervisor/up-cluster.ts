@@ -1,4 +1,4 @@
-/** One start of the servers in one directory: starts them in order, waits until all serve, restarts them, and stops them. */
+/** One start of the servers in one directory: decides their order and arguments, and waits until all serve. */
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -14,11 +14,12 @@ import { isLeaderless, superNodeName } from "../../core/cluster/map/supernodes.t
 import { CLUSTER_START_MS, CONNECT_MS } from "../../core/limits.ts";
 import { NodeState, SecurityMode } from "../../core/wire/generated/messages.ts";
 import type { ReadyLine } from "./child-protocol.ts";
-import { type ChildOptions, ChildServer } from "./child-server.ts";
 import { type DirectoryProblem, DirectoryReport } from "./directory-report.ts";
 import { formerPort } from "./former-port.ts";
+import type { KeptServer, Launch } from "./kept-server.ts";
 import type { OwnNetwork } from "./own-network.ts";
-import { RestartLoop, type RestartPolicy } from "./restart-loop.ts";
+import type { RestartPolicy } from "./restart-loop.ts";
+import { ServerGroup } from "./server-group.ts";
 import { upDataNodes } from "./up-datanodes.ts";
 import { ownNodeFilter, SUPER } from "./up-directory.ts";
 import { superNodeDirectories, type UpSuperNode, upSuperNodes } from "./up-supernodes.ts";
@@ -91,11 +92,8 @@ export interface UpClusterOptions {
 
 export class UpCluster {
   readonly #options: UpClusterOptions;
-  readonly #supernodes: ChildServer[] = [];
-  #nodes: readonly ChildServer[] = [];
-  readonly #restarts: RestartLoop[] = [];
+  readonly #group: ServerGroup;
   readonly #report: DirectoryReport;
-  #stopping = false;
   #address = "";
   /** Resolves with the error of a server that has exited, if a restart would fail in the same way. */
   readonly #refusal = Promise.withResolvers<QdfsError>();
@@ -103,6 +101,13 @@ export class UpCluster {
   constructor(options: UpClusterOptions) {
     this.#options = options;
     this.#report = new DirectoryReport(options.port);
+    this.#group = new ServerGroup({
+      policy: options.restart ? RESTARTS : undefined,
+      isFinal: (failure, server) => this.#isRemoved(failure, server),
+      parent: options.temporary ? "temporary" : "kept",
+      onEnd: (server) => this.#ended(server),
+      say: options.say,
+    });
   }
 
   /** The cluster's address, with its administrator's token if it is secure. Available after `start`. */
@@ -141,12 +146,10 @@ export class UpCluster {
     if (member !== undefined && superNodeDirectories(dataDir).length === 0) throw lostSuperNode(dataDir, member);
     const planned = await upSuperNodes(this.#options);
     const [first, ...standbys] = planned.members;
-    const dataNode = (name: string, at: string, freePort = 0, firstArgs: readonly string[] = []): ChildServer => {
+    const dataNode = (name: string, at: string, freePort = 0, firstArgs: readonly string[] = []): Promise<ReadyLine> => {
       const own = port === 0 ? freePort : port + NODE_PORT_OFFSET + places.indexOf(name);
-      return this.#child("datanode", name, own, name, [...this.#options.nodeFlags, ...network.nodeFlags], {
-        supernode: at,
-        firstArgs,
-      });
+      const args = [...this.#options.nodeFlags, ...network.nodeFlags];
+      return this.#keep(name, { role: "datanode", name, port: own, args, supernode: at }, firstArgs);
     };
     const needsMembers = member !== undefined && standbys.length === 0 && (await this.#needsMembers(first));
     // The only DataNode loads its code while the SuperNode starts, unless it needs a port or a token from that.
@@ -154,15 +157,17 @@ export class UpCluster {
     const early = needsMembers || isHeld ? names.filter((name) => !isNew(name)) : [];
     // Pass --restored at the first start only, because it would be refused later, while the DataNodes are running.
     const starting = this.#startSuperNode(first, restored ? ["--restored"] : []);
-    this.#nodes = early.map((name) => dataNode(name, formatAddress(network.name, first.port), 0, isHeld ? ["--held"] : []));
+    const startingEarly = early.map((name) =>
+      dataNode(name, formatAddress(network.name, first.port), 0, isHeld ? ["--held"] : []),
+    );
     const [supernode, others, served] = await Promise.all([
       starting.then((ready) => {
-        if (isHeld) this.#nodes[0]?.tell("begin");
-        if (network.moved.length > 0) void this.#admitMoved(ready).catch(ignoreFailure);
+        if (isHeld) this.#group.all("datanode")[0]?.tell("begin");
+        if (network.moved.length > 0) void this.#admitMoved(ready, names.length).catch(ignoreFailure);
         return ready;
       }),
       Promise.all(standbys.map((one) => this.#startSuperNode(one, []))),
-      Promise.all(this.#nodes.map((node) => node.start())),
+      Promise.all(startingEarly),
     ]);
     const supernodes = [supernode, ...others];
     this.#options.onSuperNode?.(supernode);
@@ -175,11 +180,9 @@ export class UpCluster {
     const members = names
       .filter((name) => !isNew(name) && !early.includes(name))
       .map((name) => dataNode(name, joining.members, freePort));
-    const newcomers = names.filter(isNew).map((name) => dataNode(name, joining.newcomers));
-    this.#nodes = [...this.#nodes, ...members, ...newcomers];
     // Members may need each other to start, so they start together. New DataNodes start in turn, so that numbers and ports match.
-    const ready = await Promise.all([...served, ...members.map((node) => node.start())]);
-    for (const node of newcomers) ready.push(await node.start());
+    const ready = await Promise.all([...served, ...members]);
+    for (const name of names.filter(isNew)) ready.push(await dataNode(name, joining.newcomers));
     const keys = tokenIn([this.#address]) === undefined ? [] : ["--keys-from", supernode.dataDir];
     for (const one of planned.newcomers) supernodes.push(await this.#startSuperNode(one, ["--join", supernode.grpc, ...keys]));
     if (planned.newcomers.length > 0) this.#address = await addressOf(supernodes, keyFiles);
@@ -198,18 +201,14 @@ export class UpCluster {
   }
 
   /** Vouches for the DataNodes of this directory whose host has changed, until they serve. */
-  async #admitMoved(supernode: ReadyLine): Promise<void> {
+  async #admitMoved(supernode: ReadyLine, count: number): Promise<void> {
     const { dataDir, keyFiles, network } = this.#options;
     const [{ vouchFor }, { connect }] = await Promise.all([import("./closing.ts"), import("../../client/connect.ts")]);
     const moved = network.moved.filter(await ownNodeFilter(dataDir));
     const client = await connect({ addresses: [await addressOf([supernode], keyFiles)], cacheDir: null });
     try {
-      for (
-        ;
-        !this.#stopping && !(this.#nodes.length > 0 && this.#nodes.every(({ serving }) => serving));
-        await Bun.sleep(VOUCH_MS)
-      )
-        await vouchFor(client, moved);
+      const isWaiting = (): boolean => this.#group.all("datanode").filter(({ serving }) => serving).length < count;
+      for (; !this.#group.isStopped && isWaiting(); await Bun.sleep(VOUCH_MS)) await vouchFor(client, moved);
     } finally {
       await client.close();
     }
@@ -217,7 +216,7 @@ export class UpCluster {
 
   async #watchDisk(): Promise<void> {
     let wasHung = false;
-    for (; !this.#stopping; await Bun.sleep(untilSharedMs(Date.now(), DISK_WATCH_MS))) {
+    for (; !this.#group.isStopped; await Bun.sleep(untilSharedMs(Date.now(), DISK_WATCH_MS))) {
       const problem = this.#diskProblem();
       // All other problems are logged with the restarts.
       if (problem?.fault === "hung" && !wasHung) this.#options.say(`${problem.directory}: ${problem.error}`);
@@ -228,7 +227,7 @@ export class UpCluster {
 
   /** This looks only at the processes, because a call on the disk could block the gateway. */
   #diskProblem(): DirectoryProblem | undefined {
-    const ailing = [...this.#nodes, ...this.#supernodes].filter(
+    const ailing = [...this.#group.all("datanode"), ...this.#group.all("supernode")].filter(
       ({ isBlocked, failure }) => isBlocked || failure?.code === "DATA_DIR_UNUSABLE",
     );
     const [first] = ailing;
@@ -242,9 +241,7 @@ export class UpCluster {
     const { nodes, superFlags, network } = this.#options;
     const name = directory === SUPER ? "supernode" : directory;
     const args = ["--expect", String(nodes), ...superFlags, ...network.superFlags];
-    const child = this.#child("supernode", name, port, directory, args, { firstArgs });
-    this.#supernodes.push(child);
-    return child.start().then(this.#named);
+    return this.#keep(directory, { role: "supernode", name, port, args }, firstArgs).then(this.#named);
   }
 
   /** A server reports the address on which it listens, which may be a wildcard. */
@@ -288,76 +285,44 @@ export class UpCluster {
     }
   }
 
-  /** Stops the DataNodes first, because they report their last changes to the SuperNode. */
   async stop(): Promise<void> {
-    this.#stopRestarts();
-    await Promise.all(this.#nodes.map((node) => node.stop()));
-    await Promise.all(this.#supernodes.map((supernode) => supernode.stop()));
+    this.#report.close();
+    await this.#group.stop();
     unpinOwnCluster();
   }
 
   kill(): void {
-    this.#stopRestarts();
-    for (const child of [...this.#nodes, ...this.#supernodes]) void child.kill();
-  }
-
-  #child(
-    role: "supernode" | "datanode",
-    name: string,
-    port: number,
-    directory: string,
-    args: readonly string[],
-    more: Pick<ChildOptions, "supernode" | "firstArgs">,
-  ): ChildServer {
-    const { dataDir, temporary, restart, nodes, isServer, say } = this.#options;
-    const command = isServer ? "server" : "up";
-    if (this.#stopping) throw new QdfsError("SHUTTING_DOWN", "the cluster is stopping");
-    const restarts = new RestartLoop({
-      policy: RESTARTS,
-      start: async () => {
-        const { pid } = await child.start();
-        say(`${child.name} is running again (pid ${pid})`);
-      },
-      onRestart: ({ reason }) => say(`${child.name} ended (${reason}); restarting it`),
-    });
-    this.#restarts.push(restarts);
-    const child: ChildServer = new ChildServer({
-      role,
-      name,
-      port,
-      args: [
-        "--data",
-        join(dataDir, directory),
-        `--store-data=${dataDir}`,
-        `--store-command=${temporary ? "temp" : command}`,
-        `--store-nodes=${nodes}`,
-        ...(restart ? [`--supervised-nodes=${nodes}`] : []),
-        ...args,
-      ],
-      ...more,
-      // A server that has served has data. If its directory is empty later, the disk is not mounted.
-      laterArgs: ["--existing"],
-      samePorts: true,
-      parent: temporary ? "temporary" : "kept",
-      say,
-      onDeath: (_, how, failure) => {
-        const isRemoved = role === "supernode" && failure?.code === "SUPERSEDED" && this.#supernodes.length > 1;
-        if (isRemoved) return say(`${child.name} ended (${how})`);
-        if (failure?.retry === "never") this.#refusal.resolve(failure);
-        if (this.#stopping) return;
-        if (restart) return restarts.exited(how);
-        say(`${child.name} ended (${how}); it stays down (--restart-nodes restarts servers)`);
-        if ([...this.#supernodes, ...this.#nodes].every((one) => one.failure?.code === "DATA_DIR_UNUSABLE"))
-          this.#options.onDataGone?.();
-      },
-    });
-    return child;
-  }
-
-  #stopRestarts(): void {
-    this.#stopping = true;
     this.#report.close();
-    for (const restarts of this.#restarts) restarts.stop();
+    this.#group.kill();
+  }
+
+  /** A restart keeps the ports of the first start, but not `firstArgs`. */
+  #keep(directory: string, launch: Launch, firstArgs: readonly string[]): Promise<ReadyLine> {
+    const { dataDir, temporary, restart, nodes, isServer } = this.#options;
+    const path = join(dataDir, directory);
+    const command = isServer ? "server" : "up";
+    const store = [`--store-data=${dataDir}`, `--store-command=${temporary ? "temp" : command}`, `--store-nodes=${nodes}`];
+    const args = ["--data", path, ...store, ...(restart ? [`--supervised-nodes=${nodes}`] : []), ...launch.args];
+    return this.#group.at(path).keep((last) => {
+      if (last === undefined) return { ...launch, args: [...args, ...firstArgs] };
+      // A server that has served has data. If its directory is empty later, the disk is not mounted.
+      const laterArgs = ["--http-port", String(parseAddress(last.http).port), "--existing"];
+      return { ...launch, name: last.id, port: parseAddress(last.grpc).port, args: [...args, ...laterArgs] };
+    });
+  }
+
+  #isRemoved({ code }: QdfsError, { role }: KeptServer): boolean {
+    return role === "supernode" && code === "SUPERSEDED" && this.#group.all(role).length > 1;
+  }
+
+  #ended(server: KeptServer): void {
+    const { restart, say, onDataGone } = this.#options;
+    const { failure } = server;
+    if (failure !== undefined && this.#isRemoved(failure, server)) return;
+    if (failure?.retry === "never") this.#refusal.resolve(failure);
+    if (restart) return;
+    say("--restart-nodes restarts servers that end");
+    if (this.#group.all().every((one) => one.failure?.code === "DATA_DIR_UNUSABLE")) onDataGone?.();
   }
 
   async #allServe(serving: readonly ReadyLine[]): Promise<void> {
@@ -366,8 +331,8 @@ export class UpCluster {
     const client = await connect({ addresses: [this.#address] });
     try {
       for (;;) {
-        const waitingFor = this.#stopping ? undefined : await this.#whatIsMissing(client);
-        if (this.#stopping) return;
+        const waitingFor = this.#group.isStopped ? undefined : await this.#whatIsMissing(client);
+        if (this.#group.isStopped) return;
         if (waitingFor === undefined) return await this.#options.onServing?.(client, serving);
         if (performance.now() > deadlineMs) {
           throw new QdfsError("CLUSTER_WAITING", `the cluster is not ready after ${CLUSTER_START_MS / 1000} s: ${waitingFor}`);
@@ -386,18 +351,19 @@ export class UpCluster {
       const { nodes, state, waitingFor, supernodes = [] } = status;
       const voters = supernodes.filter(({ votes }) => votes).length;
       // The leader reports a SuperNode that has just joined as down until it has heard from it.
-      const serving = this.#supernodes.map((child) => child.serving?.id);
+      const serving = this.#group.serving.map(({ id }) => id);
       const allRun = supernodes.every(({ number, up }) => up || serving.includes(superNodeName(number)));
       const isChanging = allRun && voters < supernodes.length - 1 + (supernodes.length % 2);
       if (isLeaderless(status)) return "no SuperNode leads (`qdfs help recovery`)";
       if (isChanging) return `only ${voters} of ${supernodes.length} SuperNodes vote`;
       // Until a heartbeat brings its version, the state of a DataNode is that of the stored map, and its disk may yet be refused.
       const up = nodes.filter(({ node, version }) => node.state === NodeState.UP && (version !== "" || nodes.length > 1)).length;
-      if (waitingFor === "" && up >= this.#nodes.length) {
+      const started = this.#group.all("datanode").length;
+      if (waitingFor === "" && up >= started) {
         if (state !== "ok") this.#options.say(`the cluster is ${state}: \`qdfs status\` says why`);
         return undefined;
       }
-      return waitingFor || `${up} of ${this.#nodes.length} DataNodes are up, the cluster is ${state}`;
+      return waitingFor || `${up} of ${started} DataNodes are up, the cluster is ${state}`;
     } catch (error) {
       if (error instanceof QdfsError && error.retry === "later") return error.message;
       throw error;

@@ -114,7 +114,7 @@ test.if(LONG)("a disk that was restored to an older state is not started again, 
   renameSync(dataDir, `${dataDir}.newest`);
   renameSync(`${dataDir}.older`, dataDir);
   process.kill(pid, "SIGKILL");
-  await awaited(() => server.stderr().includes(`${id} in ${dataDir} will not be restarted`), "a refusal");
+  await awaited(() => new RegExp(`${id} in ${dataDir} did not start .*; it stays down`).test(server.stderr()), "a refusal");
   expect(await textOf(cluster, "/0")).toBe("new");
 });
 

@@ -16,9 +16,10 @@ import { standingOf } from "../../../core/cluster/map/standing.ts";
 import { hasSeveral, memberWith } from "../../../core/cluster/map/supernodes.ts";
 import { type ClusterMap, SecurityMode, Standing } from "../../../core/wire/generated/messages.ts";
 import { type ReadyLine, SECRET_ENV } from "../child-protocol.ts";
-import { type ChildOptions, ChildServer } from "../child-server.ts";
 import { closeCluster, type Patience, patiently, vouchFor } from "../closing.ts";
+import type { Launch } from "../kept-server.ts";
 import { LEFTOVER_MS } from "../leftover-servers.ts";
+import { ServerGroup } from "../server-group.ts";
 import { type Directory, isMember, type ServerDirectory, storedMapOf } from "./directories.ts";
 import { dataNodePort, type Slots } from "./disk-plan.ts";
 import { addJoinAccount, addMachineAccounts, parseToken, removeMachineAccounts } from "./machine-accounts.ts";
@@ -37,11 +38,13 @@ export interface FoundedCluster {
 
 export class ClusterFounder {
   readonly #options: MachineOptions;
-  readonly #children: ChildServer[] = [];
-  #isStopped = false;
+  readonly #group: ServerGroup;
 
   constructor(options: MachineOptions) {
     this.#options = options;
+    // That these servers stop again is part of a normal start, so it is not reported.
+    const say = (line: string, server?: string): void => (this.#group.isStopped ? undefined : options.say(line, server));
+    this.#group = new ServerGroup({ policy: undefined, say });
   }
 
   /** `home` gets the SuperNode. All servers have stopped again when this returns. @throws QdfsError why a server did not start */
@@ -88,7 +91,7 @@ export class ClusterFounder {
         const client = await connect({ addresses: [token], runtime, cacheDir: null });
         await patiently(this.#patience, () => this.#removeOthers(client), "WRONG_STATE").finally(() => client.close());
       } finally {
-        await Promise.all(this.#children.splice(0).map((child) => child.stop()));
+        await Promise.all(this.#group.all().map((server) => server.end()));
       }
     }
     for (const directory of further) await setAside(directory);
@@ -106,11 +109,8 @@ export class ClusterFounder {
       throw new QdfsError("CLUSTER_WAITING", "the first SuperNode of this machine does not lead alone yet");
   }
 
-  /** Stops the DataNodes first, because they report their last changes to the SuperNode. */
-  async stop(): Promise<void> {
-    this.#isStopped = true;
-    for (const role of ["datanode", "supernode"])
-      await Promise.all(this.#children.filter((child) => child.role === role).map((child) => child.stop()));
+  stop(): Promise<void> {
+    return this.#group.stop();
   }
 
   /** Gives the DataNodes keys, copies what only an open cluster can read, and then refuses callers without a token. */
@@ -167,24 +167,15 @@ export class ClusterFounder {
   }
 
   get #patience(): Patience {
-    return { runtime: this.#options.runtime, isStopped: () => this.#isStopped };
+    return { runtime: this.#options.runtime, isStopped: () => this.#group.isStopped };
   }
 
-  async #start(
-    { path }: ServerDirectory,
-    launch: Pick<ChildOptions, "role" | "port" | "args" | "supernode" | "env">,
-  ): Promise<ReadyLine> {
-    const { runtime } = this.#options;
-    // That these servers stop again is part of a normal start, so it is not reported.
-    const say = (line: string, server: string): void => (this.#isStopped ? undefined : this.#options.say(line, server));
-    const args = ["--data", path, ...launch.args];
-    const child = new ChildServer({ ...launch, args, name: path, samePorts: false, parent: "kept", say, onDeath: () => {} });
-    this.#children.push(child);
+  #start({ path }: ServerDirectory, launch: Launch): Promise<ReadyLine> {
     const on = (error: unknown): boolean => codeOf(error) === "DATA_DIR_LOCKED" || codeOf(error) === "ADDRESS_IN_USE";
-    return await retry({ limit: deadline(runtime.clock, LEFTOVER_MS), on, between: () => Bun.sleep(5 * POLL_MS) }, () => {
-      if (this.#isStopped) throw new QdfsError("SHUTTING_DOWN", "the server is stopping");
-      return child.start();
-    });
+    const limit = deadline(this.#options.runtime.clock, LEFTOVER_MS);
+    return retry({ limit, on, between: () => Bun.sleep(5 * POLL_MS) }, () =>
+      this.#group.at(path).keep(() => ({ ...launch, args: ["--data", path, ...launch.args] })),
+    );
   }
 }
 

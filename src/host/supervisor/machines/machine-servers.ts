@@ -18,13 +18,15 @@ import { ZONE_CHARS_MAX } from "../../../core/limits.ts";
 import { type ClusterMap, Standing } from "../../../core/wire/generated/messages.ts";
 import { type ReadyLine, SECRET_ENV } from "../child-protocol.ts";
 import { vouchFor } from "../closing.ts";
+import type { KeptServer } from "../kept-server.ts";
+import type { RestartPolicy } from "../restart-loop.ts";
+import { isFinalFailure, ServerGroup } from "../server-group.ts";
 import type { WaitingLog } from "../waiting-log.ts";
 import { type Directory, FURTHER_OFFSETS, isMember, type ServerDirectory } from "./directories.ts";
-import { formatHeld, formatRemoved, formatUnlisted, whyNotReplaced } from "./directory-advice.ts";
+import { formatHeld, formatRemoved, formatUnlisted, whyNotReplaced, withoutTokenAdvice } from "./directory-advice.ts";
 import { dataNodeAddress, dataNodePort, displacedBy, needsSuperNode } from "./disk-plan.ts";
 import { hasFurtherMember } from "./further-plan.ts";
 import { FurtherSuperNodes } from "./further-supernodes.ts";
-import { KeptServer } from "./kept-server.ts";
 import { isLeaving, isRemovedSuperNode } from "./leaving-plan.ts";
 import { addJoinAccount, parseToken } from "./machine-accounts.ts";
 import { copiesFor, countDisks, superNodeMachines } from "./machine-list.ts";
@@ -37,14 +39,14 @@ import { findSetAside, moveSuperNode, setAside } from "./supernode-directory.ts"
 
 /** The pause after a failed move of the SuperNode, because each attempt stops it. */
 const MOVE_RETRY_MS = 600_000;
+const RESTARTS: RestartPolicy = { pauseMs: 500, pauseMsMax: 30_000, steadyMs: 60_000 };
 
 export class MachineServers {
+  readonly group: ServerGroup;
   readonly further: FurtherSuperNodes;
   readonly #options: MachineOptions;
   readonly #state: MachineState;
   readonly #log: WaitingLog;
-  /** By the place of their directories. */
-  readonly #servers = new Map<string, KeptServer>();
   /** Whether a SuperNode has yet to start with --restored, and which one that is. */
   #isRestoring: boolean;
   #restoreSource: ServerDirectory | undefined;
@@ -55,24 +57,28 @@ export class MachineServers {
   #moveDueMs = 0;
   /** The ports of the SuperNodes that must stay down while another one starts without them. */
   #heldPorts: readonly number[] = [];
-  #isStopped = false;
 
   constructor(options: MachineOptions, state: MachineState, log: WaitingLog) {
     this.#options = options;
     this.#state = state;
     this.#log = log;
     this.#isRestoring = options.restored;
+    const wake = (): void => options.runtime.rest?.use("a server has ended, or is due to start");
+    this.group = new ServerGroup({
+      policy: RESTARTS,
+      isFinal,
+      prepare: () => state.persist(),
+      onEnd: wake,
+      onDue: wake,
+      explain: withoutTokenAdvice,
+      say: options.say,
+    });
     const serverOf = (directory: ServerDirectory): KeptServer => this.#serverOf(directory);
     this.further = new FurtherSuperNodes({ options, state, log, serverOf, start: (...args) => this.#startSuperNode(...args) });
   }
 
-  /** The ready lines of the servers that serve now. */
-  get serving(): readonly ReadyLine[] {
-    return [...this.#servers.values()].flatMap(({ serving }) => serving ?? []);
-  }
-
   get isStarting(): boolean {
-    return [...this.#servers.values()].some(({ isRunning, serving }) => isRunning && serving === undefined);
+    return this.group.all().some(({ isRunning, serving }) => isRunning && serving === undefined);
   }
 
   /** Whether a SuperNode of this machine is moving, starting, joining or leaving. */
@@ -301,19 +307,6 @@ export class MachineServers {
       throw failure ?? new QdfsError("WRONG_STATE", "the SuperNode did not start; see the log of the server");
   }
 
-  /** Stops the DataNodes first, because they report their last changes to the SuperNode. */
-  async stop(): Promise<void> {
-    this.#isStopped = true;
-    const dataNodes = this.#state.directories.flatMap((directory) => directory.dataNodes);
-    await Promise.all(dataNodes.map((directory) => this.#serverOf(directory).stop()));
-    await Promise.all([...this.#servers.values()].map((server) => server.stop()));
-  }
-
-  kill(): void {
-    this.#isStopped = true;
-    for (const server of this.#servers.values()) server.kill();
-  }
-
   /** Stops the servers whose disks are gone, and logs why directories are not used. */
   #watchDisks(): void {
     for (const directory of this.#state.directories) {
@@ -426,7 +419,6 @@ export class MachineServers {
   }
 
   async #startDataNode(directory: ServerDirectory, joinToken?: string): Promise<ReadyLine | undefined> {
-    if (this.#isStopped) return undefined;
     const { own, port, nodeFlags } = this.#options;
     const { slots, token } = this.#state.record;
     // If the directory of a member is empty by the time the DataNode opens it, the disk has been unmounted.
@@ -440,7 +432,7 @@ export class MachineServers {
   }
 
   async #startSuperNode(directory: ServerDirectory, wayIn: readonly string[], env: Record<string, string> = {}): Promise<void> {
-    if (this.#isStopped || this.#isHeld(directory)) return;
+    if (this.#isHeld(directory)) return;
     const { list, port, quorum, superFlags } = this.#options;
     const { portOffset = 0 } = directory;
     const restores = this.#isRestoring && isMember(directory) && portOffset === (this.#restoreSource?.portOffset ?? 0);
@@ -502,11 +494,15 @@ export class MachineServers {
   }
 
   #serverOf({ place, path }: ServerDirectory): KeptServer {
-    const wake = (): void => this.#options.runtime.rest?.use("a server has ended, or is due to start");
-    const server = this.#servers.get(place) ?? new KeptServer(path, this.#options.say, () => this.#state.persist(), wake);
-    this.#servers.set(place, server);
-    return server;
+    return this.group.at(path, place);
   }
+}
+
+function isFinal(failure: QdfsError, { diskId }: KeptServer): boolean {
+  // The machine gets new keys for an empty directory, and for a DataNode whose keys were revoked.
+  if (diskId === undefined || failure.code === "ACCESS_DENIED") return false;
+  // Each start of an older copy adds an incarnation to its bounded list, and so displaces the evidence against it.
+  return isFinalFailure(failure) || lineageErrorIn(failure.message) !== undefined;
 }
 
 /** The disks of one listed machine form one failure domain. A host name can be longer than a host ID. */

@@ -62,7 +62,7 @@ export class Machine implements Servers {
   }
 
   get serving(): readonly ReadyLine[] {
-    return this.#member?.servers.serving ?? [];
+    return this.#member?.servers.group.serving ?? [];
   }
 
   /** @throws QdfsError as ClusterTasks.mayChangeRootKey */
@@ -88,14 +88,14 @@ export class Machine implements Servers {
     this.#isStopped = true;
     this.#options.runtime.rest?.use("the machine stops");
     for (const close of this.#closePorts) close();
-    await Promise.all([this.#entering.stop(), this.#member?.servers.stop(), this.#tasks?.stop()]);
+    await Promise.all([this.#entering.stop(), this.#member?.servers.group.stop(), this.#tasks?.stop()]);
     await this.#member?.state.persist();
   }
 
   kill(): void {
     this.#isStopped = true;
     void this.#tasks?.stop();
-    this.#member?.servers.kill();
+    this.#member?.servers.group.kill();
   }
 
   /** @throws QdfsError CLUSTER_WAITING, or why the step has failed */

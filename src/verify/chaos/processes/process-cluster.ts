@@ -242,7 +242,6 @@ export class ProcessCluster implements ClusterUnderTest {
       role,
       name,
       port,
-      samePorts: false,
       command,
       args: ["--data", dataDir, ...(role === "supernode" ? ["--insecure"] : []), ...hostArgs, ...args],
       parent: "chaos",
