@@ -14,9 +14,6 @@ test.each([
   ["bucket rm list", "bucket rm", "list"],
   ["quorum --json", "quorum show", "--json"],
   ["audit --who verify", "audit show", "--who verify"],
-  // Releases accepted these flags, and ignored them.
-  ["token ls --s3 --role writer --name=a --timeout 1s", "token ls", "--timeout 1s"],
-  ["security --lock-out mixed", "security mixed", ""],
 ])("`%s` runs `%s`", async (line, name, rest) => {
   const [first, ...words] = line.split(" ");
   const verb = findVerb(first);

@@ -18,13 +18,13 @@ export async function survey(help?: Help): Promise<Surface> {
   const binary = builtBinary();
   const surface = emptySurface();
   await surveyHelp(surface, help ?? (async (...words) => (await runCommand(binary, ["help", ...words])).stdout.toString()));
-  const calls = surveyProto(surface);
+  surveyProto(surface);
   await using cluster = await startCluster({ binary });
   const tour = new Tour(surface, cluster);
   await tour.files();
   await tour.operation();
   await surveyLibrary(surface, cluster);
-  await surveyServers(surface, cluster, calls);
+  await surveyServers(surface, cluster);
   await surveyGateway(surface, cluster, tour);
   await tour.users();
   await tour.backups();
@@ -57,12 +57,10 @@ async function surveyHelp({ commands, flags, "exit-codes": exits }: Surface, hel
   }
 }
 
-/** Returns the paths of the calls that have one request and one answer. */
-function surveyProto({ proto }: Surface): string[] {
+function surveyProto({ proto }: Surface): void {
   const all = new protobuf.Root();
   for (const file of new Bun.Glob("proto/**/*.proto").scanSync({ cwd: ROOT, absolute: true }))
     protobuf.parse(readFileSync(file, "utf8"), all, { keepCase: true });
-  const calls: string[] = [];
   // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it has one branch for each kind of definition
   const visit = (part: protobuf.ReflectionObject): void => {
     const name = part.fullName.slice(1);
@@ -79,12 +77,10 @@ function surveyProto({ proto }: Surface): string[] {
       for (const { name: method, requestType, requestStream, responseType, responseStream } of part.methodsArray) {
         const [request, response] = [requestStream, responseStream].map((isStream) => (isStream ? "stream " : ""));
         proto.add(`${name}/${method}(${request}${requestType}): ${response}${responseType}`);
-        if (name.startsWith("qdfs.") && !requestStream && !responseStream) calls.push(`/${name}/${method}`);
       }
     if (part instanceof protobuf.Namespace) for (const nested of part.nestedArray) visit(nested);
   };
   visit(all);
-  return calls;
 }
 
 /** The names of the types that a module exports, and the fields of those that are options. Results are looked at instead. */
@@ -161,8 +157,7 @@ async function surveyLibrary({ library }: Surface, cluster: LocalCluster): Promi
 
 async function probe({ routes }: Surface, server: string, origin: string, route: string, shown = route): Promise<string> {
   const [method, path] = route.split(" ");
-  // No message has this body, so a call that exists refuses it, and changes nothing.
-  const response = await fetch(`${origin}${path}`, { method, body: method === "POST" ? new Uint8Array([0xff]) : undefined });
+  const response = await fetch(`${origin}${path}`, { method });
   const text = await response.text();
   if (response.ok || response.status === 400) routes.add(`${server} ${shown}: ${response.status}`);
   return text;
@@ -186,9 +181,9 @@ const PAGE_CALLS = [
 ];
 const PAGE_FILE_CALLS = ["files", "trash", "copies", "versions", "content", "explain"];
 
-async function surveyServers(surface: Surface, cluster: LocalCluster, calls: readonly string[]): Promise<void> {
+async function surveyServers(surface: Surface, cluster: LocalCluster): Promise<void> {
   const page = [...PAGE_CALLS, ...PAGE_FILE_CALLS.map((name) => `${name}?path=/a`)].map((call) => `GET /api/${call}`);
-  const routes = ["GET /", "GET /healthz", "HEAD /healthz", "GET /readyz", ...page, ...calls.map((path) => `POST ${path}`)];
+  const routes = ["GET /", "GET /healthz", "HEAD /healthz", "GET /readyz", ...page];
   for (const { role, ready } of [cluster.supernode, ...cluster.nodes]) {
     for (const line of fieldsOf(role, ready)) surface.json.add(line);
     noteMetrics(surface, role, await probe(surface, role, `http://${ready.http}`, "GET /metrics"));

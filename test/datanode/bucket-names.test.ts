@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
+import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { bucketNames } from "../../src/client/admin/bucket-names.ts";
-import type { ReadPorts } from "../../src/client/files/read.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { bucketName } from "../../src/core/base/register-name.ts";
 import { SCAN_PAGE_MAX } from "../../src/core/limits.ts";
@@ -28,8 +28,8 @@ test.each([
       return pageOfNames(source, after);
     },
   });
-  const holder = { map: { nodes: [{ grpc: "failing" }, { grpc: "working" }] }, server };
-  expect(await bucketNames({ holder } as unknown as ReadPorts)).toEqual(names);
+  const holder = { map: { nodes: [{ grpc: "failing" }, { grpc: "working" }], policy: { w: 1 } } };
+  expect(await bucketNames({ holder, runtime: new FakeRuntime(), servers: { at: server } })).toEqual(names);
   expect(calls).toBe(pages);
 });
 

@@ -77,10 +77,3 @@ test("another cluster at the leader's address counts as no leader, but the leade
     "WRONG_CLUSTER: other",
   ]);
 });
-
-test("while no SuperNode leads, the command of an older client is told to wait", async () => {
-  const send = () => Promise.reject(new QdfsError("SUPERSEDED", "no leader"));
-  const revoke = (ticket: string) =>
-    refusal(forwardCall("removeAccount", { name: "anna", ticket }, { address: "", node: 0 }, send));
-  expect([await revoke(""), await revoke("t")]).toEqual(["CLUSTER_WAITING: no leader", "SUPERSEDED: no leader"]);
-});

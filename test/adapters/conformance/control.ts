@@ -68,6 +68,7 @@ export const MAP: ClusterMap = {
   gone: [{ number: 4, diskId: "e" }],
   restored: 6,
   restoredBy: "l",
+  storeLevel: 7,
   members: [],
   leader: null,
   voters: [],

@@ -2,7 +2,6 @@ import { expect, test } from "bun:test";
 import { createServer } from "node:net";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
-import { GrpcServer } from "../../../src/adapters/transport/grpc/server.ts";
 import { HttpControlDialer } from "../../../src/adapters/transport/http/control.ts";
 import { MemoryControlDialer } from "../../../src/adapters/transport/memory/control.ts";
 import { MemoryNetwork } from "../../../src/adapters/transport/memory/network.ts";
@@ -42,7 +41,6 @@ const [gate, credentials] = [await secure.gate("sn-1"), secure.admit()];
 const WORLDS = Object.entries({
   memory: memoryWorld,
   HTTP: () => realWorld((runtime) => new HttpControlDialer(runtime)),
-  gRPC: () => realWorld(grpcControl),
   HTTPS: () => realWorld((runtime) => new HttpControlDialer(runtime, credentials), gate),
 });
 for (const [name, makeWorld] of WORLDS) controlConformance(name, makeWorld);
@@ -92,16 +90,16 @@ test("a host that accepts connections and breaks them is described in a few word
   rude.close();
 });
 
-test("a wall clock that jumps in either direction does not keep a call from being answered", async () => {
-  const real = realRuntime("quiet");
-  const never = () => Promise.reject(new QdfsError("NOT_FOUND", "here I am"));
-  const server = new GrpcServer(real, { host: "127.0.0.1", port: 0, control: { getMap: never } });
-  const address = await server.start();
-  for (const shiftMs of [-86_400_000, 86_400_000]) {
-    const clock = { monotonicMs: real.clock.monotonicMs, wallMs: () => real.clock.wallMs() + shiftMs };
-    const connection = new HttpControlDialer({ ...real, clock }).connect(address);
-    expect(await codeFrom(connection.getMap())).toBe("NOT_FOUND");
-    connection.close();
-  }
-  server.stop();
+test("over gRPC, a program of any kind can ask for the map, but cannot make the calls of servers", async () => {
+  const world = realWorld(grpcControl);
+  const api = world
+    .dialer()
+    .connect((await world.serve({ getMap: async () => ({ map: MAP, loads: [] }), lead: async () => ({}) })).address);
+  expect((await api.getMap()).map.clusterId).toBe(MAP.clusterId);
+  await expect(api.lead({ sender: {}, term: {} })).rejects.toMatchObject({
+    code: "CLUSTER_UNREACHABLE",
+    details: { otherLevel: 7 },
+  });
+  api.close();
+  await world.close();
 });

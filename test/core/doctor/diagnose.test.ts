@@ -149,7 +149,7 @@ describe("the diagnosis", () => {
       "qdfs quorum set majority,n=3",
     ]);
     const seen = observationsOf(world);
-    const map = { ...seen.map, launch: { listed: false, unit: "", supervisedNodes: 1 } };
+    const map = { ...seen.map, launch: { listed: false, unit: "", supervisedNodes: 1, storeCommand: "server" } };
     const commands = diagnose({ ...seen, map }).flatMap(({ fix }) => fix.map((line) => line.split("   #")[0]));
     expect(commands).toEqual(["qdfs server DIR NEW_DIR1 NEW_DIR2", "qdfs server DIR NEW_DIR1 NEW_DIR2 NEW_DIR3"]);
   });
@@ -391,14 +391,6 @@ describe("the diagnosis", () => {
 
   test("different versions are reported", () => {
     expect(kinds({ answers: { 2: { version: "1.1.0" } } })).toEqual(["note versions-differ"]);
-  });
-
-  test("DataNodes that keep the others from using new formats are named, with the commands that start them again", () => {
-    const observations = observationsOf();
-    const nodes = observations.map.nodes.map((node) => ({ ...node, format: node.number === 2 ? 0 : 2 }));
-    const found = diagnose({ ...observations, map: { ...observations.map, nodes } }).find(({ kind }) => kind === "format-waits");
-    expect(found?.what).toContain("as soon as dn-2 is upgraded");
-    expect(found?.fix).toEqual([expect.stringContaining("qdfs datanode --host h2 --port 72 ")]);
   });
 
   test("tokens that expire soon or have expired, and those that nobody uses", () => {

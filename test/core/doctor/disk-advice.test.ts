@@ -21,7 +21,6 @@ function observed(launch, world) {
 test.each([
   ["qdfs server '/my data' NEW_DIR --quorum majority,n=1", SERVER, SINGLE],
   ["qdfs server /minio NEW_DIR --quorum majority,n=1", { ...SERVER, storeData: "/minio/.qdfs" }, SINGLE],
-  ["qdfs server /old NEW_DIR --quorum majority,n=1", { storeData: "/old", supervisedNodes: 1 }, SINGLE],
   ["qdfs server LIST NEW_DIR --quorum n=2,w=2,r=1", { listed: true }, { nodes: 2, n: 2, w: 2, r: 1 }],
   ["qdfs server LIST NEW_DIR", { listed: true }, { nodes: 3 }],
   ["qdfs server /data --nodes 4", { ...UP, storeCommand: "server" }, { nodes: 3 }],

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { byCause } from "../../../src/core/doctor/causes.ts";
 import { diagnose } from "../../../src/core/doctor/diagnose.ts";
-import { headline, observedHeadline, statusHeadline } from "../../../src/core/doctor/headline.ts";
+import { headline, observedHeadline } from "../../../src/core/doctor/headline.ts";
 import { answering } from "../../../src/core/doctor/observations.ts";
 import { Standing } from "../../../src/core/wire/generated/messages.ts";
 import { statusOf } from "../../../src/frontends/console/cluster/status.ts";
@@ -44,15 +44,6 @@ describe("the sentence about a cluster", () => {
     expect(headline(observations.map, answering(observations), status).sentence).toBe(
       "Some copies are damaged, missing or unreadable, and not repaired yet.",
     );
-  });
-
-  test("does not trust a SuperNode of an older release that has no leader, because it only repeats its last map", () => {
-    const { map, status } = observationsOf({});
-    const supernodes = [1, 2, 3].map((number) => ({ number, up: number === 1, leads: false }));
-    const sentenceWith = (health) =>
-      statusHeadline(map, { ...status, supernodes, nodes: status.nodes.map((node) => ({ ...node, health })) }).sentence;
-    expect(sentenceWith(undefined)).toStartWith("It is not known whether files can be read and written");
-    expect(sentenceWith({ full: false, unreached: [], lacksShards: false })).toStartWith("All files can be read and written");
   });
 
   test("counts the files that cannot be used", () => {

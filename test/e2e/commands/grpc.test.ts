@@ -149,7 +149,7 @@ test("rm warns before it empties the top directory, and says what it cannot chec
   await putText(cluster, "/bucket/file", "text");
   const { exit, stderr } = await runCommand(builtBinary(), ["rm", "--grpc", "-rn", "/", "--wait", "1m"], { env: cluster.env });
   expect(exit).toBe(Exit.DONE);
-  expect(stderr).toMatch(/would delete every file under \/.*may have no trash.*stay in force/s);
+  expect(stderr).toMatch(/would delete every file under \/.*may have no trash/s);
 });
 
 test("the command that rm -r / advises brings the files back", async () => {

@@ -12,14 +12,14 @@ if (!canRun) process.stderr.write("\n*** SKIPPED: cannot create network namespac
 
 const SCRIPT = `${NETWORK}
 ready() { until grep -q '"ready"' $1; do kill -0 $2; sleep 0.1; done; }
-token() { sed -n 's/.*"'$1'":"\\([^"]*\\)".*/\\1/p' super.out; }
+token() { sed -n "s/^QDFS_$1_TOKEN=//p" super/generated_secrets; }
 "$QDFS" supernode --host 0.0.0.0 --data super --quorum n=1,w=1,r=1 --json >super.out & super=$!
 trap 'kill $super $node; wait' EXIT
 ready super.out $super
 ip address add 198.51.100.1/24 dev vb
-"$QDFS" datanode --host 0.0.0.0 --data node --supernode "$(token join)" --json >node.out & node=$!
+"$QDFS" datanode --host 0.0.0.0 --data node --supernode "$(token JOIN)" --json >node.out & node=$!
 ready node.out $node
-"$QDFS" nodes --json --supernode "$(token admin)"
+"$QDFS" nodes --json --supernode "$(token ADMIN)"
 "$QDFS" supernode --host 0.0.0.0 --port 0 --data other --json 2>&1 || true
 "$QDFS" datanode --port 0 --data hidden --supernode 192.0.2.2:7000 --json 2>&1 || true
 "$QDFS" datanode --port 0 --data hidden --advertise 0.0.0.0:7101 --json 2>&1 || true`;

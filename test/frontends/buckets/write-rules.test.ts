@@ -185,8 +185,8 @@ test("ListBuckets leaves out the names that clients refuse, and the doctor names
 test("a rename names the settings that would stay behind, and is refused if they protect files", async () => {
   const check = (path: string) => checkBucketRename(served.s3.client, path);
   expect(await check("/plain")).toBeUndefined();
-  expect(await check("/small")).toEndWith(": quota");
-  expect(await check("/copy")).toEndWith(": mirror");
+  expect(await check("/small")).toEndWith(": quota, --strict off");
+  expect(await check("/copy")).toMatch(/: (mirror, --strict off|--strict off, mirror)$/);
   await expect(check("/locked")).rejects.toThrow("with object lock and versioning");
 });
 

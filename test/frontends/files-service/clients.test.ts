@@ -7,17 +7,6 @@ import { Clients, CREDENTIALS_MAX } from "../../../src/frontends/files-service/c
 
 const { signal } = new AbortController();
 
-test.each([
-  ["the SuperNode is a supernode, and cannot speak for others", "Upgrade all servers"],
-  ["ann is a reader", "ann is a reader"],
-])("the refusal %j reaches the caller as %j", async (refusal, expected) => {
-  const server = { onBehalfOf: () => ({}) } as unknown as Client;
-  const clients = new Clients(async () => server, new FakeRuntime(1).timers);
-  await expect(clients.use("delegation", signal, () => Promise.reject(new QdfsError("ACCESS_DENIED", refusal)))).rejects.toThrow(
-    expected,
-  );
-});
-
 test("a further credential waits for its turn, for a limited time, and no slot is lost", async () => {
   const runtime = new FakeRuntime(1);
   const server = { onBehalfOf: () => ({ close: () => {} }) } as unknown as Client;

@@ -6,6 +6,8 @@ import { constants, createServer, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo, Server, Socket } from "node:net";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { peekingServer } from "../../../src/adapters/transport/first-bytes.ts";
+import { REVISION_KEY } from "../../../src/adapters/transport/grpc/files.ts";
+import { STORE_LEVEL } from "../../../src/core/cluster/levels/store-level.ts";
 import { MIB } from "../../../src/core/limits.ts";
 import type { Timers } from "../../../src/core/ports.ts";
 import { Connection } from "../../../src/frontends/files-service/client/connection.ts";
@@ -65,7 +67,8 @@ beforeEach(async () => {
   [faults, processed] = [[], []];
   const http2 = createServer().on("stream", (stream: ServerHttp2Stream, headers) => {
     stream.on("error", () => {});
-    if (headers[":path"]?.endsWith("/Stat")) endWith(stream, { "grpc-status": "3", "qdfs-error": "BAD_REQUEST" });
+    if (headers[":path"]?.endsWith("/Stat"))
+      endWith(stream, { "grpc-status": "3", "qdfs-error": "BAD_REQUEST", [REVISION_KEY]: STORE_LEVEL });
     else (faults.shift() ?? succeed)(stream);
   });
   proxy = peekingServer((accepted, first) => {

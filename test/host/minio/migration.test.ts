@@ -313,7 +313,7 @@ test.if(LONG)(
       restrictPublicBuckets: true,
     };
     const settings = { ...defaultSettings(1_000), publicAccessBlock };
-    await s3.client.put(bucketName("/blocked"), encodeSettings(settings).bytes);
+    await s3.client.put(bucketName("/blocked"), encodeSettings(settings));
     const obstacles = [];
     const { leftOut } = await copy(s3, minio, partsOf(obstacles, { leavesOut: true }));
     expect(await statusOf(keyOf(s3.gateway, "anna"), "GET", "signed/a")).toBe(403);

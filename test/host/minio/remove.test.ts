@@ -100,7 +100,7 @@ test("a server that was started without --remove-minio deletes nothing", async (
   const before = hashesIn(root);
   const takeover = await MinioTakeover.open(root, { ...FLAGS, removeMinio: false }, { notice() {}, warning() {} });
   const stop = new AbortController();
-  await takeover.whileServing({ address: s3.client.map.supernodes[0], runtime: realRuntime("quiet"), signal: stop.signal });
+  await takeover.removeIfAsked({ address: s3.client.map.supernodes[0], runtime: realRuntime("quiet"), signal: stop.signal });
   stop.abort();
   expect(hashesIn(root)).toEqual(before);
 });

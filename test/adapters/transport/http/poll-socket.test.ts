@@ -125,11 +125,11 @@ test("a server that drains answers the call in progress, and no more", async () 
 test("a server that refuses the socket is called over HTTP, and is not asked for a socket all the time", async () => {
   let refusals = 0;
   const fetch = ({ url }: Request) => {
-    if (url.endsWith(POLL_TARGET)) refusals += 1;
-    return new Response("", { status: url.endsWith("/Watch") ? 200 : 404 });
+    if (url.includes(POLL_TARGET)) refusals += 1;
+    return new Response("", { status: url.includes("/Watch") ? 200 : 404 });
   };
-  using older = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch });
-  const connection = new HttpControlDialer(realRuntime("quiet")).connect(`127.0.0.1:${older.port}`);
+  using refusing = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch });
+  const connection = new HttpControlDialer(realRuntime("quiet")).connect(`127.0.0.1:${refusing.port}`);
   cleanUps.push(connection.close);
   for (let call = 0; call < 10 * CALLS_BEFORE_OPENING; call += 1) await connection.watch({ prefix: "/", after: "" });
   await until(() => refusals > 0);

@@ -118,6 +118,8 @@ test("with lost, duplicated and reordered batches, every call is answered correc
     }
     const outcomes: string[] = [];
     for (let index = 0; index < 100; index += 1) {
+      // A session whose greeting is lost does not know the server's store level. Its calls fail at once, until it dials again.
+      runtime.advance(500);
       const call = session.call(1, readOf(`/${index}`), 500);
       outcomes.push(
         await runtime.until(

@@ -19,7 +19,7 @@ const sourceAt = (endpoint: string, bucket: string) =>
 
 /** Stores the settings before the gateway has cached any, which spares the wait for its cache. */
 async function makeBucket(name: string, settings: object): Promise<void> {
-  await s3.client.put(bucketName(`/${name}`), encodeSettings({ ...defaultSettings(1_000), ...settings }).bytes);
+  await s3.client.put(bucketName(`/${name}`), encodeSettings({ ...defaultSettings(1_000), ...settings }));
 }
 
 test("the feed describes each changed object as a listing of versions does", async () => {

@@ -43,16 +43,6 @@ test("a mirror of MinIO creates its bucket with the setting", async () => {
   expect(await drops(site)).toBe(true);
 });
 
-test.each([false, true])("a new bucket of an older mirror drops leading slashes only if it is named: %p", async (beginsAgain) => {
-  const site = await openSite();
-  Object.assign(site.source, { isMinio: true, hasFeed: false });
-  await site.until(site.buckets.create("older", "", false, { copyOf: site.source.address.replace(BUCKET, "older") }));
-  await site.start({ beginsAgain });
-  site.wait(10_000);
-  expect(await site.status()).toBeDefined();
-  expect(await drops(site)).toBe(beginsAgain);
-});
-
 test.each([
   [{}, true],
   [{ dryRun: true }, false],

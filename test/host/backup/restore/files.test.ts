@@ -42,7 +42,7 @@ test("a restore brings back files with their attributes, deletes nothing, and ov
   expect(await store.restore(source)).toMatchObject({ files: 3, buckets: 1, failures: [] });
   expect(await history(store, "docs")).toBe(await history(old, "docs"));
   for (const path of ["/docs/a", "/docs/a/b", "/link", "/docs/empty/"]) {
-    const { version, operation, ...saved } = await old.client.head(path);
+    const { version, operation, receivedAtMs, ...saved } = await old.client.head(path);
     expect(await store.client.head(path)).toMatchObject(saved);
   }
   const mtimeOf = async (path: string) => (await store.ok("HEAD", path)).headers.get("x-amz-meta-mtime");
