@@ -65,7 +65,8 @@ export async function warnOfMoving(client: Client, output: Output, deletion: Del
   if (deletion.dryRun) return output.warning(headline, { emptied: ROOT });
   if (!(await canMoveBack(client, move).catch(ignoreFailure)))
     return await warnWithRestore(client, output, deletion, headline, ["--moved"]);
-  const undo = shellCommand`qdfs mv ${sameClusterFlags(deletion)} ${`${move.to}/*`} /`;
+  // The files return to buckets that may be public, as they were before.
+  const undo = shellCommand`qdfs mv ${sameClusterFlags(deletion)} --accept-wider-access ${`${move.to}/*`} /`;
   output.warning(`${headline}\n  To move the files back: ${oneLine(undo)}`, { emptied: ROOT, undo });
 }
 
