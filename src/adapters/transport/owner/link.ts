@@ -10,8 +10,7 @@ export function enterWithLink(request: Request, owner: Owner, http: string): Res
 }
 
 export function cookieToken(request: Request, port: number): string | undefined {
-  const cookies = (request.headers.get("cookie") ?? "").split(/; */).map((cookie) => cookie.split("="));
-  return cookies.find(([name]) => name === cookieName(port))?.[1];
+  return new Bun.CookieMap(request.headers.get("cookie") ?? "").get(cookieName(port)) ?? undefined;
 }
 
 /** Browsers share cookies between all ports of a host. */
