@@ -151,7 +151,7 @@ export class MirrorTarget {
     if (top !== undefined && !top.tombstone && originIn(top.headers) === undefined)
       throw new QdfsError(
         "WRONG_STATE",
-        "it was written at the copy, and is not overwritten. Move or delete it there, after `qdfs bucket set --strict off`",
+        `it was written at the copy, and is not overwritten. Move or delete it there, after \`qdfs bucket set ${this.#parts.bucket} --strict off\``,
       );
     const versions = depth === "all" ? await this.#withOrigins(listed, stored) : listed;
     const plan = planFor(versions, stored);
