@@ -8,6 +8,7 @@ import { retry } from "../../../core/base/concurrency/retry.ts";
 import { assert, codeOf, lostRace, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { isMarker } from "../../../core/base/register-name.ts";
+import { shellCommand } from "../../../core/base/shell.ts";
 import { rulesInForce } from "../../../core/bucket-settings/settings.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { Buckets } from "../../buckets/buckets.ts";
@@ -151,7 +152,7 @@ export class MirrorTarget {
     if (top !== undefined && !top.tombstone && originIn(top.headers) === undefined)
       throw new QdfsError(
         "WRONG_STATE",
-        `it was written at the copy, and is not overwritten. Move or delete it there, after \`qdfs bucket set ${this.#parts.bucket} --strict off\``,
+        `it was written at the copy, and is not overwritten. Move or delete it there, after: ${shellCommand`qdfs bucket set ${this.#parts.bucket} --strict off`}`,
       );
     const versions = depth === "all" ? await this.#withOrigins(listed, stored) : listed;
     const plan = planFor(versions, stored);
