@@ -78,15 +78,10 @@ export abstract class QdfsCommand extends Command<CommandContext> {
   override async execute(): Promise<Exit> {
     const { json, quiet, verbose } = this;
     const output = new Output({ json, quiet, verbose, logFormat: parseLogFormat(this.logFormat) });
-    let exit: Exit;
-    try {
+    return await output.conclude(async () => {
       this.announce(output);
-      exit = await this.run(output);
-    } finally {
-      await output.flush();
-    }
-    if (output.failure !== undefined) throw output.failure; // the work is done, but its results could not be written
-    return exit;
+      return await this.run(output);
+    });
   }
 }
 

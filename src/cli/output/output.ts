@@ -3,13 +3,15 @@
  * It is not an error if the reader of stdout goes away (`| head`): `drained` then throws StdoutClosed, and run.ts ends quietly.
  */
 
-import { messageOf, type QdfsError } from "../../core/base/errors.ts";
+import { Exit, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { failureLine, worseOf } from "../../core/base/failure.ts";
 import { parseJson } from "../../core/base/json.ts";
 import { type LogFormat, logLine } from "../../core/base/log-line.ts";
 import type { Reporter } from "../../core/base/reporter.ts";
 import { type Column, tableLines } from "../../core/base/table.ts";
 import { escapeControls } from "../../core/base/text.ts";
 import { localFailure, systemCodeOf } from "../../host/local/local-failure.ts";
+import { failureText } from "./failure.ts";
 import { hideProgress, printAside } from "./stderr.ts";
 
 /** Text is written when the buffer has this many characters. A write per line would take most of the time of a long listing. */
@@ -33,8 +35,11 @@ export class Output implements Reporter {
   #buffer = "";
   #writing: Promise<void> = Promise.resolve();
   #closed = false;
+  /** Why results could not be written; undefined if they were, or if the reader went away. */
   #failure: QdfsError | undefined;
   #flushScheduled = false;
+  /** The parts of the job that are not done, by their messages. */
+  readonly #shortfalls = new Map<string, QdfsError>();
 
   constructor(options: OutputOptions) {
     this.options = options;
@@ -69,6 +74,32 @@ export class Output implements Reporter {
     printAside(this.options.json ? JSON.stringify({ warning }) : [text, this.legendOf(text)].filter(Boolean).join("\n  "));
   }
 
+  /**
+   * Records that a part of the job is not done. The command continues with what it can do safely, and `conclude` then makes it
+   * fail. The message says what is missing. For one of many files, use a BatchReport, which limits what it prints.
+   */
+  failLater(failure: QdfsError): void {
+    this.#shortfalls.set(failure.message, failure);
+  }
+
+  /**
+   * Runs a command's work, and returns its exit code. Every command ends here, so none succeeds after `failLater`.
+   * @throws QdfsError the most serious failure, after the others have been printed
+   */
+  async conclude(work: () => Promise<Exit>): Promise<Exit> {
+    const [outcome] = await Promise.allSettled([work()]);
+    await this.flush();
+    if (outcome.status === "rejected" && !(outcome.reason instanceof QdfsError)) throw outcome.reason;
+    const own: QdfsError | undefined = outcome.status === "rejected" ? outcome.reason : this.#failure;
+    if (own !== undefined) this.#shortfalls.delete(own.message);
+    const failures = [...(own === undefined ? [] : [own]), ...this.#shortfalls.values()];
+    const worst = failures.reduce<QdfsError | undefined>(worseOf, undefined);
+    for (const failure of failures)
+      if (failure !== worst) printAside(this.options.json ? failureLine(failure) : `qdfs: ${failureText(failure)}`);
+    if (worst !== undefined) throw worst;
+    return outcome.status === "fulfilled" ? outcome.value : Exit.DONE;
+  }
+
   /** Prints details on stderr, if -v is given. */
   explain(text: string): void {
     if (this.options.verbose) this.#aside(text);
@@ -93,11 +124,6 @@ export class Output implements Reporter {
   async drained(): Promise<void> {
     await this.flush();
     this.#checkOpen();
-  }
-
-  /** Why results could not be written; undefined if they were, or if the reader went away. */
-  get failure(): QdfsError | undefined {
-    return this.#failure;
   }
 
   #failed(error: Error): void {

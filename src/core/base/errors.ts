@@ -17,6 +17,8 @@ export const Exit = {
   CORRUPT: 9,
   FULL: 10,
   VIOLATION: 11,
+  INCOMPLETE: 12,
+  NOT_ONE_MOMENT: 13,
   INTERRUPTED: 130,
 } as const;
 export type Exit = (typeof Exit)[keyof typeof Exit];
@@ -50,6 +52,7 @@ export const ERRORS = {
   QUORUM_UNAVAILABLE: row(Exit.UNAVAILABLE, 14, "later", "too few replicas answered; nothing was done"),
   CLUSTER_UNREACHABLE: row(Exit.UNAVAILABLE, 14, "later", "no server answers at the given addresses"),
   CLUSTER_WAITING: row(Exit.UNAVAILABLE, 14, "later", "the cluster still has too few DataNodes, or a server is not ready yet"),
+  LISTING_INCOMPLETE: row(Exit.UNAVAILABLE, 14, "later", "a listing may lack recent changes, and so may all that builds on it"),
   NODE_UNREACHABLE: row(Exit.UNAVAILABLE, 14, "later", "one server cannot be reached; nothing was sent to it"),
   NODE_SILENT: row(Exit.UNAVAILABLE, 4, "check", "one server did not answer a request"),
   CONFIGURATION_STALE: row(Exit.UNAVAILABLE, 9, "later", "sender and receiver have different cluster maps"),
@@ -88,6 +91,8 @@ export const ERRORS = {
   STORAGE_FULL: row(Exit.FULL, 8, "later", "the DataNodes have no free space; nothing was done"),
   UNDECIDED: row(Exit.UNKNOWN, 2, "never", "a check found no violation, but could not verify everything"),
   VIOLATION: row(Exit.VIOLATION, 13, "never", "a check found a broken guarantee, `doctor` a problem, or `diff` a difference"),
+  INCOMPLETE: row(Exit.INCOMPLETE, 9, "never", "a part of the job is not done, and the message says which; the rest is done"),
+  NOT_ONE_MOMENT: row(Exit.NOT_ONE_MOMENT, 9, "never", "the backup is saved, but some of its files are from a later moment"),
   INTERRUPTED: row(Exit.INTERRUPTED, 1, "check", "the command was interrupted, for example by Ctrl-C"),
 } as const satisfies Record<string, Row>;
 

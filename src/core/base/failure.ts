@@ -18,6 +18,8 @@ const SEVERITY: readonly Exit[] = [
   Exit.USAGE,
   Exit.PRECONDITION,
   Exit.NOT_FOUND,
+  Exit.INCOMPLETE,
+  Exit.NOT_ONE_MOMENT,
   Exit.DONE,
 ];
 

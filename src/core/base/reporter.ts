@@ -10,6 +10,8 @@ export interface Reporter {
   notice(text: string): void;
   /** Reports details that are shown only on request. */
   explain(text: string): void;
+  /** Records that a part of the job is not done. The work continues, and the command fails at its end. */
+  failLater(failure: QdfsError): void;
 }
 
 /** Runs the work for each of many files. A file that fails is reported and counted, and the others continue. */

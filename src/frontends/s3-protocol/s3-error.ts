@@ -147,6 +147,7 @@ const CODES: Readonly<Record<ErrorCode, S3Code>> = {
   QUORUM_UNAVAILABLE: "ServiceUnavailable",
   CLUSTER_UNREACHABLE: "ServiceUnavailable",
   CLUSTER_WAITING: "ServiceUnavailable",
+  LISTING_INCOMPLETE: "ServiceUnavailable",
   NODE_UNREACHABLE: "ServiceUnavailable",
   NODE_SILENT: "InternalError",
   CONFIGURATION_STALE: "ServiceUnavailable",
@@ -169,6 +170,8 @@ const CODES: Readonly<Record<ErrorCode, S3Code>> = {
   CORRUPT: "InternalError",
   STORAGE_FULL: "InsufficientStorage",
   UNDECIDED: "InternalError",
+  INCOMPLETE: "InternalError",
+  NOT_ONE_MOMENT: "InternalError",
   VIOLATION: "InternalError",
   INTERRUPTED: "InternalError",
 };
