@@ -389,10 +389,7 @@ export interface StorageRequest {
    * current setting, initially one hour.
    */
   readonly dropCopiesAfterMs?: number;
-  /**
-   * Whether clients write shards instead of copies. That is faster, but a disk snapshot can lose the files that are written while
-   * it is taken. Default: the current setting, initially false.
-   */
+  /** Whether clients write shards instead of copies, which is faster. Default: the current setting, initially false. */
   readonly directShards?: boolean;
   /** Only say what would change. */
   readonly dryRun?: boolean;

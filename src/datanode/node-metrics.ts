@@ -6,6 +6,7 @@ import type { NodeNumber } from "../core/base/ids.ts";
 import { amounts, durations, metric } from "../core/base/metrics/exposition.ts";
 import type { ClusterTime } from "../core/cluster/time/cluster-time.ts";
 import type { NodeStore } from "../core/datanode-ports.ts";
+import { canRunCodes } from "../core/erasure/kernel.ts";
 import { QUIET_OPERATIONS_PER_SEC } from "../core/limits.ts";
 import { type Workers, workerMetrics } from "../core/workers/workers.ts";
 import type { Coordinator } from "./coordinator/coordinator.ts";
@@ -146,6 +147,7 @@ export class NodeMetrics {
       ...usedSpaceOf(store.usage().bytes, fileSystem),
       leftoverPartitions: this.#parts.unownedData.leftoverPartitions,
       fileSystem,
+      ...(!canRunCodes() && { lacksSimd: true }),
       badCopiesFound: this.#parts.copyFaults.foundCount,
       olderCopiesFound: this.#parts.copyFaults.olderCount,
       badCopiesRepaired: this.#parts.copyFaults.repairedCount,

@@ -3,7 +3,6 @@
 import { Option } from "clipanion";
 import { QdfsError } from "../../core/base/errors.ts";
 import { parseDuration } from "../../core/base/units.ts";
-import { SNAPSHOT_CAVEAT } from "../../core/cluster/capacity/code-advice.ts";
 import type { Code } from "../../core/cluster/capacity/storage.ts";
 import { DROP_COPIES_AFTER_MS } from "../../core/cluster/capacity/storage.ts";
 import { validateStorage } from "../../core/cluster/capacity/storage-plan.ts";
@@ -17,7 +16,8 @@ export const storageOptions = {
     }),
   directShards: () =>
     Option.Boolean("--direct-shards", {
-      description: `clients write shards instead of copies, which is faster; ${SNAPSHOT_CAVEAT}; --no-direct-shards turns this off (default: unchanged, initially off)`,
+      description:
+        "clients write shards instead of copies, which is faster; --no-direct-shards turns this off (default: on with a new code, otherwise unchanged)",
     }),
   acceptRisk: () =>
     Option.Boolean("--accept-risk", false, {

@@ -41,7 +41,7 @@ export interface LayoutPlan {
   /** Whether this start creates the store, or completes its creation. */
   readonly isNew: boolean;
   readonly quorum: string;
-  /** The erasure code that a new store gets without --storage. */
+  /** The erasure code that MinIO's variable gives a new store. Without one, host/provisioning/default-storage.ts chooses. */
   readonly code: Code | undefined;
   readonly superNodes: SuperNodeWish;
   /** The processes that share this machine's memory budget. */

@@ -77,8 +77,6 @@ export function planMove(paths: readonly string[], given: ClusterShape, hasQuoru
   const policy = parseQuorumSpec(quorum);
   // A single parity shard is weaker than three copies, but it is what MinIO had.
   const storage = given.storage ?? { ...chooseCode(minio, paths.length, policy.n), acceptRisk: true };
-  const setStorage = (client: Client, directShards: boolean): Promise<unknown> =>
-    client.setStorage(storage.k === 0 ? storage : { directShards, ...storage });
   const hooksFor: MovePlan["hooksFor"] = (cluster, onStorage) => ({
     async prepare(client, isResumed) {
       const awaitDisks = (): Promise<void> => awaitStatus(client, cluster, findAwaitedDisks, "the copy of MinIO's data", output);
@@ -88,7 +86,7 @@ export function planMove(paths: readonly string[], given: ClusterShape, hasQuoru
         await client.setQuorum({ ...policy, dryRun: false });
         await awaitDisks();
       }
-      await setStorage(client, true);
+      await client.setStorage(storage.k === 0 ? storage : { directShards: true, ...storage });
       if (!isResumed && storage.k > 0) await client.setWeights({ bySize: true, dryRun: false });
       await awaitDisks();
       await client.refreshMap();
@@ -102,10 +100,7 @@ export function planMove(paths: readonly string[], given: ClusterShape, hasQuoru
       if (!isChosen) requireSimilarSize(finalBytes, minioBytes, `--quorum ${quorum}`);
     },
     settle: (client) => awaitStatus(client, cluster, findAwaitedRedundancy, "--prepare", output),
-    async finish(client) {
-      await setStorage(client, false);
-      await onStorage(client);
-    },
+    finish: onStorage,
   });
   return { quorum, hooksFor };
 }

@@ -26,7 +26,7 @@ import {
 } from "../../host/supervisor/machines/machine-list.ts";
 import { reserveRange } from "../../host/supervisor/port-ranges.ts";
 import { WaitingLog } from "../../host/supervisor/waiting-log.ts";
-import { setStorage } from "../administration/storage.ts";
+import { chooseStorage, setStorage } from "../administration/storage.ts";
 import { checkChildFlags } from "../flags/child-flags.ts";
 import { DEFAULTS } from "../flags/defaults.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";
@@ -162,7 +162,6 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     gateways: { count: gateways, isChosen: true },
   });
   const declareStorage = async (client: Client): Promise<void> => {
-    if (plan.code !== undefined && machine.record?.isFounding) await applyPlannedCode(client, plan.code, output);
     if (storage === undefined) return;
     const source = { ...sourceOf({ name: own.name, isFirst: true }), isFounder: machine.record?.isFounding === true };
     await provisionStorage({ client, runtime, source, log: output }, storage, () =>
@@ -189,7 +188,8 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
       memory: memoryOf("supernode"),
     }),
     carryOver: (admin, anonymous, wasOpen) => carryOver(admin, anonymous, { runtime, wasOpen, say }),
-    onComplete: (storage ?? plan.code) !== undefined && move === undefined ? declareStorage : undefined,
+    onFounding: storage === undefined && move === undefined ? (admin) => foundStorage(admin, plan.code, output) : undefined,
+    onComplete: storage !== undefined && move === undefined ? declareStorage : undefined,
     runtime,
     say,
   });
@@ -227,12 +227,17 @@ function highestParityOn(directories: readonly Directory[]): number | undefined 
   return Math.min(PARITY_SHARDS_MAX, Math.floor(directories.length / 2));
 }
 
-/** An interrupted first start may have founded the store with another quorum. The store then starts with copies. */
-async function applyPlannedCode(admin: Client, code: Code, output: Output): Promise<void> {
-  const { n } = (await admin.refreshMap()).policy;
-  if (n === code.m + 1) return await applyStorage(admin, { ...code, acceptRisk: false }, true, (text) => output.notice(text));
-  const text = `the store keeps n=${n} and gets no erasure code, because an earlier start has created it with that quorum`;
-  output.warning(text, { layout: text });
+/**
+ * Gives a store its first storage, before it serves S3. An interrupted first start may have founded the store with another
+ * quorum than `planned` needs, and may have set a code, which then stays.
+ */
+async function foundStorage(admin: Client, planned: Code | undefined, output: Output): Promise<void> {
+  const { policy, storage } = await admin.refreshMap();
+  const isUnmet = planned !== undefined && policy.n !== planned.m + 1;
+  const { k, m } = storage ?? (isUnmet ? undefined : planned) ?? (await chooseStorage(admin));
+  if (k > 0) await applyStorage(admin, { k, m }, true, (text) => output.notice(text));
+  const text = `the store keeps n=${policy.n}, because an earlier start has created it with that quorum`;
+  if (isUnmet) output.warning(text, { layout: text });
 }
 
 async function applyStorage(

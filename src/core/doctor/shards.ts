@@ -2,7 +2,7 @@
 import { typedName } from "../base/path.ts";
 import { shellCommand } from "../base/shell.ts";
 import { formatMany, formatSize } from "../base/units.ts";
-import { codeCommand, SNAPSHOT_CAVEAT } from "../cluster/capacity/code-advice.ts";
+import { codeCommand } from "../cluster/capacity/code-advice.ts";
 import { whyCodeDoesNotFit } from "../cluster/capacity/domains.ts";
 import {
   type Code,
@@ -126,7 +126,10 @@ function codeFits({ map, status }: Observations): readonly DoctorFinding[] {
 }
 
 /** Suggests this code. `what` says why. */
-export function codeFinding(code: Code, what: string): DoctorFinding {
-  const fix = [`${codeCommand(code, "--dry-run")}   # shows what it saves, and what it survives`, codeCommand(code)];
-  return finding("code-fits", "note", what, { examples: [SNAPSHOT_CAVEAT], fix });
+export function codeFinding(code: Code, what: string, ...flags: readonly string[]): DoctorFinding {
+  const fix = [
+    `${codeCommand(code, ...flags, "--dry-run")}   # shows what it saves, and what it survives`,
+    codeCommand(code, ...flags),
+  ];
+  return finding("code-fits", "note", what, { fix });
 }

@@ -19,6 +19,13 @@ export interface Kernel {
 }
 
 let loaded: Kernel | undefined;
+let isValid: boolean | undefined;
+
+/** False on an x64 processor without AVX, where the runtime refuses modules with SIMD. */
+export function canRunCodes(): boolean {
+  isValid ??= WebAssembly.validate(Buffer.from(KERNEL_MODULE, "base64"));
+  return isValid;
+}
 
 export function kernel(): Kernel {
   loaded ??= load();

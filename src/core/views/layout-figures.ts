@@ -55,7 +55,7 @@ export function layoutOf(map: ClusterMap, status: Reports): Layout | undefined {
   const ofSuperNodes = superNodeTolerance(map, status, disks);
   const usableBytes = usableBytesOf(map, disks);
   // The placement does not know file systems, so a code could put too many shards on a shared one.
-  const code = disks.length === staying.length ? fittingCode(map) : undefined;
+  const code = disks.length === staying.length && !staying.some(({ lacksSimd }) => lacksSimd) ? fittingCode(map) : undefined;
   const codedBytes = code ? usableBytesOf({ ...map, storage: { ...code, dropCopiesAfterMs: 0, holders: [] } }, disks) : 0;
   return {
     dataNodes: staying.length,

@@ -1,6 +1,6 @@
 /** Describes the usable space and the fault tolerance of a cluster, for its first start and for `qdfs storage`. */
 import { formatMany, formatSize } from "../base/units.ts";
-import { codeCommand, DIRECT_SHARDS_GAIN, SNAPSHOT_CAVEAT } from "../cluster/capacity/code-advice.ts";
+import { codeCommand, DIRECT_SHARDS_GAIN } from "../cluster/capacity/code-advice.ts";
 import type { Code } from "../cluster/capacity/storage.ts";
 import type { Layout } from "./layout-figures.ts";
 
@@ -29,7 +29,10 @@ export function formatLayout(layout: Layout | undefined, context: AdviceContext 
       : []),
   ];
   const { code, offersDirectShards, variables = "" } = context;
-  const advice = code && offersDirectShards ? [`${DIRECT_SHARDS_GAIN}. To use them, run: ${variables}${codeCommand(code)}`] : [];
+  const advice =
+    code && offersDirectShards
+      ? [`${DIRECT_SHARDS_GAIN}. To use them, run: ${variables}${codeCommand(code, "--direct-shards")}`]
+      : [];
   if (moreSpace !== null) {
     const costs = [
       ...(code ? [] : ["large writes take more CPU time"]), // That is true only in comparison with copies.
@@ -38,5 +41,5 @@ export function formatLayout(layout: Layout | undefined, context: AdviceContext 
     advice.push(`to make ${space(moreSpace.usableBytes)} usable for large files, run: ${variables}${codeCommand(moreSpace)}`);
     if (costs.length > 0) advice.push(`with that erasure code, ${costs.join(", and ")}`);
   }
-  return advice.length === 0 ? lines : [...lines, ...advice, SNAPSHOT_CAVEAT];
+  return [...lines, ...advice];
 }

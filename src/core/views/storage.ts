@@ -3,7 +3,6 @@ import { nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
 import { andList } from "../base/text.ts";
 import { formatCopies, formatCount, formatDuration, formatMany, formatSize } from "../base/units.ts";
-import { SNAPSHOT_CAVEAT } from "../cluster/capacity/code-advice.ts";
 import { formatComingSpace } from "../cluster/capacity/coming-space.ts";
 import {
   DOWN_NODE_LIMIT,
@@ -76,7 +75,7 @@ export function formatStoragePlan(
     ...lines,
     `names, small files and the records of shards keep ${formatCopies(n)}, so no code survives more than ${formatMany(n - 1, "disk")}`,
     ...formatDropTime(after),
-    ...(after.directShards ? [DIRECT_SHARDS, SNAPSHOT_CAVEAT] : []),
+    ...(after.directShards ? [DIRECT_SHARDS] : []),
     ...(before.directShards && !after.directShards ? ["clients write copies again"] : []),
     DOWN_NODE_LIMIT,
   ];

@@ -1,6 +1,6 @@
 /**
  * Decides whether a store with an erasure code is offered direct shards. The map cannot tell whether the owner has turned them
- * off: a move from MinIO turns them off, too, and `--no-direct-shards` leaves no trace in a store that never had them.
+ * off: an earlier move from MinIO may have done that, and `--no-direct-shards` leaves no trace in a store that never had them.
  */
 import type { Client } from "../../client/client.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";

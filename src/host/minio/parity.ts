@@ -3,6 +3,7 @@ import { QdfsError } from "../../core/base/errors.ts";
 import { formatMany, formatSize } from "../../core/base/units.ts";
 import type { Code } from "../../core/cluster/capacity/storage.ts";
 import { type QuorumSpec, REPLICAS_DEFAULT } from "../../core/cluster/quorum/quorum-spec.ts";
+import { canRunCodes } from "../../core/erasure/kernel.ts";
 import { MIB, PARITY_SHARDS_MAX } from "../../core/limits.ts";
 import { STORAGE_CLASS } from "../../frontends/s3-protocol/attributes.ts";
 import { bucketsIn } from "./directory.ts";
@@ -47,11 +48,11 @@ export function chooseReplicas(minio: Code, disks: number): number {
   return Math.min(disks, Math.max(REPLICAS_DEFAULT, Math.min(minio.m, PARITY_SHARDS_MAX) + 1));
 }
 
-/** The result 0+0 stands for copies. */
+/** The result 0+0 stands for copies, which are all that a processor without AVX allows. */
 export function chooseCode(minio: Code, disks: number, replicas: number): Code {
   const m = Math.min(Math.max(1, minio.m), PARITY_SHARDS_MAX, replicas - 1);
   const k = Math.min(minio.k + minio.m, disks) - m;
-  return m >= 1 && k >= 2 ? { k, m } : { k: 0, m: 0 };
+  return m >= 1 && k >= 2 && canRunCodes() ? { k, m } : { k: 0, m: 0 };
 }
 
 /** One sentence for each respect in which qdfs tolerates fewer failed drives than a set of MinIO did. */

@@ -1,5 +1,6 @@
 /** The usable space and the tolerated failures that a first start and `qdfs storage` print. */
 import { expect, test } from "bun:test";
+import { formatCode } from "../../../src/core/cluster/capacity/storage.ts";
 import { withStorage } from "../../../src/core/cluster/capacity/storage-plan.ts";
 import { firstAssignment } from "../../../src/core/cluster/map/placement.ts";
 import { parseQuorumSpec } from "../../../src/core/cluster/quorum/quorum-spec.ts";
@@ -7,14 +8,25 @@ import { FREE_BYTES_MIN } from "../../../src/core/limits.ts";
 import { formatLayout } from "../../../src/core/views/layout.ts";
 import { layoutOf } from "../../../src/core/views/layout-figures.ts";
 import { NodeState } from "../../../src/core/wire/generated/messages.ts";
+import { defaultStorage } from "../../../src/host/provisioning/default-storage.ts";
 import { mapOf, nodeOf, POLICY } from "./maps.ts";
 
-/** One machine. `devices` has a letter for each DataNode, which names its file system. `tib` has the sizes other than 1. */
-function layout(
+/** `devices` has a letter for each DataNode, which names its file system, and `hosts` its machine. `tib`: sizes other than 1. */
+function cluster(
   devices: string,
-  { quorum = "majority", code, voters = 3, silent = 0, state = NodeState.UP, isListed = true, tib = {}, storage } = {},
+  {
+    quorum = "majority",
+    code,
+    voters = 3,
+    silent = 0,
+    state = NodeState.UP,
+    isListed = true,
+    tib = {},
+    storage,
+    hosts = "",
+  } = {},
 ) {
-  const nodes = [...devices].map((_, at) => ({ ...nodeOf(at + 1), grpc: `h:${7101 + at}`, hostId: "h" }));
+  const nodes = [...devices].map((_, at) => ({ ...nodeOf(at + 1), grpc: `h:${7101 + at}`, hostId: hosts[at] ?? "h" }));
   const policy = { ...POLICY, ...parseQuorumSpec(quorum) };
   const plain = { ...mapOf(3, 1), nodes, policy, partitions: firstAssignment(nodes, policy, 1024) };
   const members = Array.from({ length: voters }, (_, at) => ({ number: at + 1, address: `h:700${at}`, up: at >= silent }));
@@ -27,12 +39,17 @@ function layout(
   const reports = nodes.map((node, at) => ({
     node: at === 0 ? { ...node, state } : node,
     usedBytes: 0,
-    capacityBytes: 0,
+    capacityBytes: (tib[devices[at]] ?? 1) * 2 ** 40 + FREE_BYTES_MIN,
     freeBytes: (tib[devices[at]] ?? 1) * 2 ** 40 + FREE_BYTES_MIN,
     fileSystem: { device: devices[at], usedBytes: 0 },
   }));
-  return layoutOf(map, { nodes: reports, supernodes: members, storage });
+  return [
+    { ...map, weightsBySize: true },
+    { nodes: reports, supernodes: members, storage },
+  ] as const;
 }
+
+const layout = (...given: Parameters<typeof cluster>) => layoutOf(...cluster(...given));
 
 const FIVE = { quorum: "majority,n=5", voters: 5 };
 
@@ -87,17 +104,16 @@ test("nothing is promised while a DataNode is down", () => {
   expect(formatLayout(layout("abcd", { state: NodeState.DOWN }))).toEqual([expect.stringContaining("unknown")]);
 });
 
-test("a code is suggested with direct shards, and with what they mean for snapshots", () => {
+test("the suggested command has the variables that reach the store", () => {
   const lines = formatLayout(layout("abcd"), { variables: "QDFS_SERVER_DIR=/a " }).join("\n");
-  expect(lines).toMatch(/run: QDFS_SERVER_DIR=\/a qdfs storage set 2\+2 --direct-shards\n.*\n.*disk snapshot can lose/);
-  expect(formatLayout(layout("abc")).join()).not.toContain("snapshot");
+  expect(lines).toContain("run: QDFS_SERVER_DIR=/a qdfs storage set 2+2\n");
 });
 
 test("a better code is said to take more CPU time only if the store has copies", () => {
   const code = { k: 2, m: 2 };
   expect(formatLayout(layout("abcdef")).join()).toContain("more CPU time, and a disk can be drained");
   const text = formatLayout(layout("abcdef", { code }), { code }).join("\n");
-  expect(text).toContain("storage set 4+2 --direct-shards\nwith that erasure code, a disk can be drained");
+  expect(text).toContain("storage set 4+2\nwith that erasure code, a disk can be drained");
   expect(formatLayout(layout("abcdefg", { code }), { code }).join()).not.toContain("with that erasure code");
 });
 
@@ -105,5 +121,37 @@ test.each(["abcd", "aaaa", "abcdef"])("direct shards are offered for the code in
   const code = { k: 2, m: 2 };
   const lines = formatLayout(layout(devices, { code }), { code, offersDirectShards: true, variables: "QDFS_SERVER_DIR=/a " });
   expect(lines).toContainEqual(expect.stringMatching(/run: QDFS_SERVER_DIR=\/a qdfs storage set 2\+2 --direct-shards$/));
-  expect(lines.filter((line) => line.includes("disk snapshot"))).toHaveLength(1);
+});
+
+test.each([
+  ["three disks", "abc", {}, "copies"],
+  ["four disks", "abcd", {}, "2+2"],
+  ["five disks", "abcde", {}, "2+2"],
+  ["six disks", "abcdef", {}, "4+2"],
+  ["twelve disks", "abcdefghijkl", {}, "4+2"],
+  ["one file system", "aaaaaa", {}, "copies"],
+  ["two directories on one file system", "aabcde", {}, "copies"],
+  ["three machines with two disks each", "abcdef", { hosts: "xxyyzz" }, "4+2"],
+  ["four machines", "abcd", { hosts: "wxyz" }, "2+2"],
+  ["two machines with three disks each", "abcdef", { hosts: "xxxyyy" }, "2+2"],
+  ["a machine with three of four disks", "abcd", { hosts: "xxxy" }, "copies"],
+  ["a somewhat smaller disk", "abcd", { tib: { a: 0.8 } }, "2+2"],
+  ["one small disk of four", "abcd", { tib: { a: 0.2 } }, "copies"],
+  ["one small disk of six", "abcdef", { tib: { a: 0.2 } }, "2+2"],
+  ["two copies", "abcdef", { quorum: "majority,n=2" }, "copies"],
+  ["five copies", "abcdef", FIVE, "copies"],
+])("the storage of a new store with %s", (_, devices, options, code) => {
+  expect(formatCode(defaultStorage(...cluster(devices, options)))).toBe(code);
+});
+
+test("one processor without AVX rules out a code, as a default and as advice", () => {
+  const [map, status] = cluster("abcd");
+  const nodes = status.nodes.map((node, at) => ({ ...node, lacksSimd: at === 3 }));
+  expect(formatCode(defaultStorage(map, { nodes }))).toBe("copies");
+  expect(layoutOf(map, { ...status, nodes }).moreSpace).toBeNull();
+});
+
+test("the choice waits for a DataNode that is down, unless no code could fit", () => {
+  expect(() => defaultStorage(...cluster("abcd", { state: NodeState.DOWN }))).toThrow("needs a report from dn-1");
+  expect(formatCode(defaultStorage(...cluster("abc", { state: NodeState.DOWN })))).toBe("copies");
 });

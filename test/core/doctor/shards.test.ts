@@ -87,21 +87,19 @@ test("a code is suggested if it fits, and there is much to save", () => {
   const large = { status: { bytes: 100 * 2 ** 30 } };
   expect(found(observationsOf({ nodes: 6, ...large }), "code-fits")?.what).toMatch(/4\+2 .* 150(\.0)? GiB/);
   expect(found(observationsOf({ nodes: 6, ...large }), "code-fits")).toMatchObject({
-    examples: [expect.stringContaining("disk snapshot")],
-    fix: [expect.stringContaining("--direct-shards --dry-run"), "qdfs storage set 4+2 --direct-shards"],
+    fix: [expect.stringContaining("--dry-run"), "qdfs storage set 4+2"],
   });
   expect(found(observationsOf({ nodes: 3, ...large }), "code-fits")).toBeUndefined();
   expect(found(observationsOf({ nodes: 6 }), "code-fits")).toBeUndefined();
 });
 
-test("the console suggests a code with direct shards before anything is stored", () => {
+test("the console suggests a code before anything is stored", () => {
   const advice = (world: World) =>
     statusOf(observationsOf(world)).findings.filter(({ what }) => what.startsWith("The erasure code"));
   expect(advice({ nodes: 4 })).toMatchObject([
     {
       severity: "note",
-      details: [expect.stringContaining("disk snapshot")],
-      fixes: [{}, { command: "qdfs storage set 2+2 --direct-shards" }],
+      fixes: [{}, { command: "qdfs storage set 2+2" }],
     },
   ]);
   for (const world of [{ nodes: 3 }, { nodes: 5, dead: [5] }]) expect(advice(world)).toEqual([]);
@@ -113,9 +111,7 @@ test("the console offers direct shards for the code in force, unless they are on
     const { findings } = statusOf({ ...rest, map: { ...map, storage: { ...map.storage, directShards } }, offersDirectShards });
     return findings.filter(({ what }) => what.startsWith("Direct shards would"));
   };
-  expect(advice(true)).toMatchObject([
-    { details: [expect.stringContaining("disk snapshot")], fixes: [{}, { command: "qdfs storage set 4+2 --direct-shards" }] },
-  ]);
+  expect(advice(true)).toMatchObject([{ fixes: [{}, { command: "qdfs storage set 4+2 --direct-shards" }] }]);
   expect([advice(false), advice(true, true), advice(true, false, { dead: [5] })]).toEqual([[], [], []]);
 });
 

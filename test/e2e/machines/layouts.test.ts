@@ -8,9 +8,10 @@ const PROMISE = /(\d) disks? may fail without loss of data, and (\d) disks? with
 /** The first disks have the SuperNodes, so their loss is the worst case. */
 const firstDisks = (count: number): number[] => Array.from({ length: count }, (_, index) => index + 1);
 
-for (const { disks, code, flags = [], env = {}, printed } of [
+for (const { disks, code, env = {}, printed } of [
   { disks: 3, code: "copies", printed: [2, 1] },
-  { disks: 4, code: "2+2", flags: ["--storage", "2+2"], printed: [2, 1] },
+  { disks: 4, code: "2+2", printed: [2, 1] },
+  { disks: 6, code: "4+2", printed: [2, 1] },
   { disks: 8, code: "4+4", env: { MINIO_STORAGE_CLASS_STANDARD: "EC:4" }, printed: [4, 2] },
 ])
   test.if(WITH_MACHINES)(`${disks} disks with ${code} tolerate the failures that the start has printed`, async () => {
@@ -18,7 +19,7 @@ for (const { disks, code, flags = [], env = {}, printed } of [
     const store = await SeveralDisks.mount(network, disks);
     const { machine, objects } = store;
     store.env = env;
-    const [line, ...counts] = PROMISE.exec((await store.boot(...flags)).log()) ?? [];
+    const [line, ...counts] = PROMISE.exec((await store.boot()).log()) ?? [];
     const [withoutLoss, withoutOutage] = counts.map(Number);
     expect([withoutLoss, withoutOutage]).toEqual(printed);
     const shown = await machine.ok(["storage"]);
@@ -30,7 +31,7 @@ for (const { disks, code, flags = [], env = {}, printed } of [
 
     await store.takeAway(...firstDisks(withoutOutage));
     await store.expectReadable();
-    await store.boot(...flags);
+    await store.boot();
     await objects.putSome(machine);
     await store.expectReadable();
 
@@ -66,26 +67,29 @@ test.if(WITH_MACHINES)("an EC:3 store gets its fourth copies back by the command
   await store.expectReadable();
 });
 
-test.if(WITH_MACHINES)("the code that a first start on another port suggests is set by the printed command", async () => {
+test.if(WITH_MACHINES)("a store with copies keeps them, and the command that it prints on another port sets a code", async () => {
   await using network = await TestNetwork.create(1);
   const store = await SeveralDisks.mount(network, 4);
-  const log = (await store.boot("--port", "7300")).log();
-  expect(log).toContain("a disk snapshot can lose");
+  const log = (await store.boot("--port", "7300", "--storage", "copies")).log();
   const [, directory, words] = /run: QDFS_SERVER_DIR=(\S+) qdfs (storage set [\w+ -]+)/.exec(log) ?? [];
   store.machine.variables.QDFS_SERVER_DIR = directory;
-  expect(await store.machine.ok(["storage"])).toContain(`run: qdfs ${words}\n`);
+  await store.boot("--port", "7300");
+  expect(await store.machine.rows(["storage"])).toMatchObject([{ code: "copies" }]);
   await store.machine.ok(words.split(" "));
   expect(await store.machine.rows(["storage"])).toMatchObject([{ code: "2+2", directShards: true }]);
 });
 
-test.if(WITH_MACHINES)("a first start with only a code offers direct shards, until the owner declines them", async () => {
+test.if(WITH_MACHINES)("a first start that is killed again and again gets the default code before it serves", async () => {
   await using network = await TestNetwork.create(1);
   const store = await SeveralDisks.mount(network, 4);
-  const offer = /run: qdfs storage set 2\+2 --direct-shards\n.*a disk snapshot can lose/;
-  expect((await store.boot("--storage", "2+2")).log()).toMatch(offer);
-  expect(await store.machine.ok(["storage"])).toMatch(offer);
-  await store.machine.ok(["storage", "set", "2+2", "--no-direct-shards"]);
-  expect(await store.machine.ok(["storage"])).not.toContain("direct");
+  // The pauses end the starts at different steps of the founding.
+  for (const pauseMs of [500, 1_000, 1_500, 2_000]) {
+    store.machine.start(store.list).ready.catch(() => {});
+    await Bun.sleep(pauseMs);
+    await store.machine.crash();
+  }
+  await store.boot();
+  expect(await store.machine.rows(["storage"])).toMatchObject([{ code: "2+2", directShards: true }]);
 });
 
 test.if(WITH_MACHINES)("three disks are replaced at once, although two of five SuperNodes have no majority", async () => {

@@ -44,7 +44,7 @@ test.if(LONG && process.platform === "linux")(
       await using server = await start();
       await server.ready;
       expect((await ask("status")).quorum.n).toBe(4);
-      expect(await ask("storage")).toMatchObject({ code: "3+3", directShards: false });
+      expect(await ask("storage")).toMatchObject({ code: "3+3", directShards: true });
       expect(await statusOf(server, "DELETE", "photos/small")).toBe(204);
       expect(roots.map(hashesIn)).toEqual(originals);
     }

@@ -209,13 +209,13 @@ test("no store begins on objects without .minio.sys, but an existing store or a 
 });
 
 test.each([
-  ["1+1", undefined, "n=3", ["0+0 undefined", "0+0 undefined"]],
-  ["2+1", undefined, "n=3", ["2+1 true", "2+1 false"]],
-  ["4+2", undefined, "n=3", ["4+2 true", "4+2 false"]],
-  ["3+3", undefined, "majority,n=4", ["3+3 true", "3+3 false"]],
-  ["5+5", undefined, "majority,n=5", ["6+4 true", "6+4 false"]],
-  ["3+3", { k: 4, m: 2, directShards: true }, "n=3", ["4+2 true", "4+2 true"]],
-  ["3+3", { k: 4, m: 2, directShards: false }, "n=3", ["4+2 false", "4+2 false"]],
+  ["1+1", undefined, "n=3", ["0+0 undefined"]],
+  ["2+1", undefined, "n=3", ["2+1 true"]],
+  ["4+2", undefined, "n=3", ["4+2 true"]],
+  ["3+3", undefined, "majority,n=4", ["3+3 true"]],
+  ["5+5", undefined, "majority,n=5", ["6+4 true"]],
+  ["3+3", { k: 4, m: 2, directShards: true }, "n=3", ["4+2 true"]],
+  ["3+3", { k: 4, m: 2, directShards: false }, "n=3", ["4+2 false"]],
 ])(
   "MinIO's %s with the flags %j gets the quorum %s, and the codes and direct shards %j",
   async (code, storage, quorum, steps) => {

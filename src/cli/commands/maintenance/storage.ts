@@ -3,7 +3,7 @@ import { isSettled, stored } from "../../../client/admin/goals.ts";
 import type { Client } from "../../../client/connect.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { formatDuration } from "../../../core/base/units.ts";
-import { codeCommand, SNAPSHOT_CAVEAT } from "../../../core/cluster/capacity/code-advice.ts";
+import { codeCommand } from "../../../core/cluster/capacity/code-advice.ts";
 import { formatCode } from "../../../core/cluster/capacity/storage.ts";
 import { fittingCode, schemeOf } from "../../../core/cluster/capacity/storage-plan.ts";
 import { formatLayout } from "../../../core/views/layout.ts";
@@ -21,7 +21,7 @@ import type { SetStorageReply, SetStorageRequest } from "../../../core/wire/gene
 import { shouldOfferDirectShards } from "../../../frontends/buckets/direct-shards-offer.ts";
 import { newestMap } from "../../administration/newest-map.ts";
 import { checkRoomForStorage } from "../../administration/room-check.ts";
-import { STORAGE_PROGRESS, setStorage } from "../../administration/storage.ts";
+import { chooseStorage, STORAGE_PROGRESS, setStorage, withDirectShards } from "../../administration/storage.ts";
 import { waitFor } from "../../administration/wait.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { storageOf, storageOptions } from "../../flags/storage-flags.ts";
@@ -72,9 +72,9 @@ class StorageShowCommand extends ClientCommand {
       ...formatWaitingCopies(scheme, status.storage),
       ...formatLayout(layout, { code: map.storage, offersDirectShards }),
       ...(fitting && (layout === undefined || sharesDisks)
-        ? [`${formatCode(fitting)} would fit this cluster: ${codeCommand(fitting, "--dry-run")}`, SNAPSHOT_CAVEAT]
+        ? [`${formatCode(fitting)} would fit this cluster: ${codeCommand(fitting, "--dry-run")}`]
         : []),
-    ].filter((line, index, all) => line !== SNAPSHOT_CAVEAT || index === all.lastIndexOf(line));
+    ];
     const fields = {
       settled: isSettled(status),
       status: status.storage ? { uncheckedBytes: 0, droppingBytes: 0, ...status.storage } : null,
@@ -93,24 +93,22 @@ class StorageSetCommand extends ClientCommand {
 
       CODE is copies, or an erasure code K+M: each chunk is split into K data shards, M parity shards are added, and each shard is
       stored on a different DataNode. Any K shards are enough to read the chunk. 4+2 takes half the space of three copies, and
-      needs six DataNodes. 2+2 needs four, and 2+1 needs three.
+      needs six DataNodes. 2+2 needs four, and 2+1 needs three. The CODE auto stands for what a new store on these disks gets.
 
       The command first shows how much space the code saves, and which failures it survives. A code is refused if too many
       shards would share a host or a zone. A code that survives fewer disk failures than copies do, or fewer than M, needs
       --accept-risk. A change back to copies is refused if there is not enough space.
 
-      With --direct-shards, clients encode large files themselves and write no copies, so a put with 4+2 writes a third as much.
-      This is the cheapest way to use a code, but ${SNAPSHOT_CAVEAT}.
-      \`qdfs storage\` and the web console suggest direct shards for the code in force, until you give --no-direct-shards.
+      A new code has direct shards: clients encode large files themselves and write no copies. With --no-direct-shards, they
+      write copies, which the DataNodes encode later. --direct-shards turns them on for the code in force.
 
       The DataNodes convert the files in the background, and the files stay readable and writable. --until-done
       returns when all files are converted, and the old copies and shards are deleted. That takes at least the time of
       --drop-copies-after, and does not end while large files are being written. See docs/operations/erasure-coding.md.
     `,
     examples: [
-      ["Show what a code would save and survive", "$0 storage set 4+2 --direct-shards --dry-run"],
-      ["Use half the space, with six DataNodes or more", "$0 storage set 4+2 --direct-shards"],
-      ["Write copies first, which keeps disk snapshots safe", "$0 storage set 4+2 --no-direct-shards"],
+      ["Show what a code would save and survive", "$0 storage set 4+2 --dry-run"],
+      ["Use half the space, with six DataNodes or more", "$0 storage set 4+2"],
       ["Return to copies, and wait for the conversion", "$0 storage set copies --until-done"],
     ],
   });
@@ -129,8 +127,10 @@ class StorageSetCommand extends ClientCommand {
   override async run(output: Output): Promise<Exit> {
     if (this.dryRun && this.untilDone)
       throw new QdfsError("BAD_USAGE", "--dry-run changes nothing to wait for: leave out --until-done");
-    const wanted = storageOf(this.words.join(" "), this);
+    const typed = this.words.join(" ");
+    const given = typed === "auto" ? undefined : storageOf(typed, this);
     await this.withClient(async (client) => {
+      const wanted = await withDirectShards(client, given ?? storageOf(formatCode(await chooseStorage(client)), this));
       await checkRoomForStorage(client, output, wanted);
       await (this.dryRun ? this.#plan(output, client, wanted) : this.#set(output, client, wanted));
     });
@@ -165,7 +165,7 @@ export const STORAGE_COMMANDS: CommandGroup = {
   `,
   examples: [
     ["Show how files are stored", "$0 storage"],
-    ["Show what a code would save and survive", "$0 storage set 4+2 --direct-shards --dry-run"],
+    ["Show what a code would save and survive", "$0 storage set 4+2 --dry-run"],
   ],
   subcommands: [
     { name: "storage show", summary: "show how large files are stored", command: StorageShowCommand },

@@ -76,7 +76,7 @@ export class MinioServerCommand extends UpCommand {
       ["For this machine only", "$0 server ./data --address 127.0.0.1:9000"],
       ["Copy the content of a MinIO that still serves", "$0 server /data --prepare --prepare-rate 50MiB"],
       ["Three machines with two disks each", "$0 server http://node{1...3}/data{1...2} --cluster-secret-file cluster-secret"],
-      ["Six disks of one machine, with an erasure code", "$0 server /disk{1...6} --storage 4+2 --direct-shards"],
+      ["Six disks of one machine, which get the erasure code 4+2", "$0 server /disk{1...6}"],
     ],
   });
 

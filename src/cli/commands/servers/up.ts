@@ -58,7 +58,7 @@ export class UpCommand extends GatewayCommand {
       ["A temporary cluster to try things out", "$0 up --temp"],
       ["A cluster that keeps its data", "$0 up --data ./my-cluster"],
       ["S3 for other machines", "$0 up --host 0.0.0.0 --nodes 1 --data /var/lib/qdfs --bucket photos --bucket site:public"],
-      ["Six DataNodes, with an erasure code", "$0 up --data ./my-cluster --nodes 6 --storage 4+2 --direct-shards"],
+      ["Six DataNodes, with an erasure code", "$0 up --data ./my-cluster --nodes 6 --storage 4+2"],
       ["Verify all stored data every day", "$0 up --data ./my-cluster --scrub-period 24h"],
       ["No single point of failure", "$0 up --temp --supernodes 3"],
       ["Five DataNodes on free ports", "$0 up --temp --nodes 5 --port 0 --quorum majority,n=5"],

@@ -3705,7 +3705,7 @@ function writeJoinReply(w: DirectWriter, m: Message): void {
   { w.uint32(18).fork(); ClusterMap.write(w, m.map); w.ldelim(); }
 }
 function readHeartbeatRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, savedBytes: 0, fileSystem: null, leftoverPartitions: 0, capacityBytes: 0, freeBytes: 0, lacksInodes: false, oldDatabase: null, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, olderCopiesFound: 0, alarms: [], version: "", run: "", wantsRest: false, serial: 0, commits: 0, life: "", encrypted: false, mapEncrypted: false, audit: null, strangers: [], garbage: null, storage: null, health: null, copyBytes: 0, workers: [], callers: [], readTimes: [], writeTimes: [] };
+  const m: Message = { clusterId: "", load: null, mapVersion: 0, mapGeneration: 0, usedBytes: 0, savedBytes: 0, fileSystem: null, leftoverPartitions: 0, capacityBytes: 0, freeBytes: 0, lacksInodes: false, lacksSimd: false, oldDatabase: null, leaving: false, catchingUp: 0, reads: 0, writes: 0, peers: [], badCopiesFound: 0, badCopiesRepaired: 0, olderCopiesFound: 0, alarms: [], version: "", run: "", wantsRest: false, serial: 0, commits: 0, life: "", encrypted: false, mapEncrypted: false, audit: null, strangers: [], garbage: null, storage: null, health: null, copyBytes: 0, workers: [], callers: [], readTimes: [], writeTimes: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3720,6 +3720,7 @@ function readHeartbeatRequest(r: StrictReader, outer: number): Message {
       case 48: m.capacityBytes = r.uint64(); break;
       case 56: m.freeBytes = r.uint64(); break;
       case 760: m.lacksInodes = r.bool(); break;
+      case 1120: m.lacksSimd = r.bool(); break;
       case 770: m.oldDatabase = m.oldDatabase == null && !r.merges ? readOldDatabase(r, r.enter()) : r.merged(tag, m.oldDatabase, readOldDatabase); break;
       case 72: m.leaving = r.bool(); break;
       case 80: m.catchingUp = r.uint64(); break;
@@ -3795,6 +3796,7 @@ function writeHeartbeatRequest(w: DirectWriter, m: Message): void {
   if (m.fileSystem != null) { w.uint32(890).fork(); writeFileSystemUse(w, m.fileSystem); w.ldelim(); }
   if (m.leftoverPartitions != null) w.uint32(896).uint32(m.leftoverPartitions);
   if (m.wantsRest != null) w.uint32(960).bool(m.wantsRest);
+  if (m.lacksSimd != null) w.uint32(1120).bool(m.lacksSimd);
 }
 function readWorkerReport(r: StrictReader, outer: number): Message {
   const m: Message = { name: "", state: "", unit: "", done: 0, remaining: 0, failures: 0, lastError: "", lastErrorAgeMs: 0, overdueMs: 0 };
@@ -4477,7 +4479,7 @@ function writeStatusRequest(w: DirectWriter, m: Message): void {
   if (m.workers != null) w.uint32(640).bool(m.workers);
 }
 function readNodeStatus(r: StrictReader, outer: number): Message {
-  const m: Message = { node: null, files: 0, bytes: 0, capacityBytes: 0, leads: 0, opsPerSec: 0, catchingUp: 0, usedBytes: 0, savedBytes: 0, fileSystem: null, leftoverPartitions: 0, partitions: 0, badCopiesFound: 0, badCopiesRepaired: 0, olderCopiesFound: 0, suspicion: 0, flaps: 0, heldForMs: 0, freeBytes: 0, lacksInodes: false, oldDatabase: null, version: "", peers: [], shards: 0, shardBytes: 0, rebuiltBytes: 0, health: null, mayHoldShards: false, workers: [] };
+  const m: Message = { node: null, files: 0, bytes: 0, capacityBytes: 0, leads: 0, opsPerSec: 0, catchingUp: 0, usedBytes: 0, savedBytes: 0, fileSystem: null, leftoverPartitions: 0, partitions: 0, badCopiesFound: 0, badCopiesRepaired: 0, olderCopiesFound: 0, suspicion: 0, flaps: 0, heldForMs: 0, freeBytes: 0, lacksInodes: false, lacksSimd: false, oldDatabase: null, version: "", peers: [], shards: 0, shardBytes: 0, rebuiltBytes: 0, health: null, mayHoldShards: false, workers: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -4501,6 +4503,7 @@ function readNodeStatus(r: StrictReader, outer: number): Message {
       case 192: m.heldForMs = r.uint64(); break;
       case 200: m.freeBytes = r.uint64(); break;
       case 760: m.lacksInodes = r.bool(); break;
+      case 1120: m.lacksSimd = r.bool(); break;
       case 770: m.oldDatabase = m.oldDatabase == null && !r.merges ? readOldDatabase(r, r.enter()) : r.merged(tag, m.oldDatabase, readOldDatabase); break;
       case 210: m.version = r.string(); break;
       case 218: m.peers.push(readPeerTimes(r, r.enter())); break;
@@ -4547,6 +4550,7 @@ function writeNodeStatus(w: DirectWriter, m: Message): void {
   if (m.savedBytes != null) w.uint32(880).uint64(m.savedBytes);
   if (m.fileSystem != null) { w.uint32(890).fork(); writeFileSystemUse(w, m.fileSystem); w.ldelim(); }
   if (m.leftoverPartitions != null) w.uint32(896).uint32(m.leftoverPartitions);
+  if (m.lacksSimd != null) w.uint32(1120).bool(m.lacksSimd);
 }
 function readNodeAlarm(r: StrictReader, outer: number): Message {
   const m: Message = { node: 0, alarm: null };

@@ -156,7 +156,7 @@ function withCodeAdvice(findings: readonly DoctorFinding[], observations: Observ
   if (!status || !isHealthy(findings) || findings.some(({ kind }) => kind === "code-fits")) return findings;
   if (map.storage)
     return offersDirectShards && !map.storage.directShards
-      ? [...findings, codeFinding(map.storage, DIRECT_SHARDS_GAIN)]
+      ? [...findings, codeFinding(map.storage, DIRECT_SHARDS_GAIN, "--direct-shards")]
       : findings;
   const { moreSpace, usableBytes = 0 } = layoutOf(map, status) ?? {};
   if (!moreSpace) return findings;

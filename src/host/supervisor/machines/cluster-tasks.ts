@@ -201,7 +201,9 @@ export class ClusterTasks {
     if (isGrowing) await this.#addCopies(state, client, map);
     await this.#onComplete?.(client);
     this.#onComplete = undefined;
-    if (own === list[0]) state.update({ isFounding: false });
+    if (own !== list[0] || !state.record.isFounding) return;
+    await this.#options.onFounding?.(client);
+    state.update({ isFounding: false });
   }
 
   /** A new store tolerates the loss of a disk from its first request on, unless a further SuperNode cannot start. */

@@ -39,6 +39,8 @@ export interface MachineOptions {
    * Sets the storage. The first machine runs it once per start, when all listed disks have joined, and again after a failure.
    */
   readonly onComplete: ((admin: Client) => Promise<void>) | undefined;
+  /** The same for a new cluster only. The founding does not end, and no machine serves S3, until it has succeeded. */
+  readonly onFounding: ((admin: Client) => Promise<void>) | undefined;
   readonly runtime: Runtime;
   /** Shows a text. `server`: the child that wrote this line on stderr. */
   readonly say: (text: string, server?: string) => void;

@@ -91,8 +91,9 @@ export const fourDisks: Section<"rounds" | "seconds"> = {
 async function startQdfs(setup: Setup, { disks, k, m }: Shape, layout: Layout): Promise<Server> {
   const [address, port] = [await freeAddress(), await freePort(PORT_OFFSETS)];
   const args = ["server", "--no-console", "--address", address, "--port", String(port)];
-  if (layout !== "three copies") args.push("--storage", `${k}+${m}`, "--drop-copies-after", "1s", "--accept-risk");
-  if (layout === "direct shards") args.push("--direct-shards");
+  if (layout === "three copies") args.push("--storage", "copies");
+  else args.push("--storage", `${k}+${m}`, "--drop-copies-after", "1s", "--accept-risk");
+  if (layout === "erasure code") args.push("--no-direct-shards");
   const paths = Array.from({ length: disks }, (_, index) => directoryOf(setup, index + 1));
   for (const path of paths) mkdirSync(path);
   const daemon = new Daemon(setup, "server", [...args, ...paths], ROOT_KEY);

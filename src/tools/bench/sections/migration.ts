@@ -52,7 +52,7 @@ export async function startSource(setup: Setup, load: Load): Promise<string> {
 
 async function startTarget(setup: Setup, drives: readonly string[]): Promise<{ address: string; daemon: Daemon }> {
   const [address, port] = [await freeAddress(), await freePort(PORT_OFFSETS)];
-  const layout = drives.length === 1 ? [] : ["--storage", "2+2", "--direct-shards", "--accept-risk"];
+  const layout = drives.length === 1 ? [] : ["--storage", "2+2", "--accept-risk"];
   const args = ["server", "--address", address, "--no-console", "--port", String(port), ...layout, ...drives];
   return { address, daemon: new Daemon(setup, "server", args, ROOT_KEY) };
 }
