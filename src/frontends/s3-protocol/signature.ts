@@ -11,6 +11,7 @@ import { uriEncoded } from "../../core/base/uri.ts";
 import { signingTimeMs, systemTimeMs } from "../../core/cluster/time/running-time.ts";
 import { S3_PRESIGNED_SEC_MAX, S3_SKEW_MS_MAX } from "../../core/limits.ts";
 import type { Clock } from "../../core/ports.ts";
+import { CUSTOMER_ALGORITHM, CUSTOMER_KEY_HEADERS } from "./customer-key.ts";
 import { hasSignatureHeader, type S3Request, uriDecoded, withHeadersOfUrl } from "./request.ts";
 import { type S3Code, S3Error } from "./s3-error.ts";
 import {
@@ -266,8 +267,15 @@ export function timeOf({ date, fault }: Pick<PresentedSignature, "date" | "fault
 /** An unsigned header could be added in transit, and change what the request does. */
 function checkSignedHeaders(request: S3Request, signed: readonly string[]): void {
   const unsigned = signed.includes("host") ? [] : ["host"];
+  const isSigned = (name: string): boolean => signed.includes(name) || isSignedElsewhere(request, name);
+  // A link for SSE-C may sign only the algorithm, so that its signer never sees the key. Its holder adds the key and its MD5.
+  const isHoldersKey = (name: string): boolean =>
+    CUSTOMER_KEY_HEADERS.includes(name) &&
+    request.query.has("X-Amz-Signature") &&
+    isSigned(CUSTOMER_ALGORITHM) &&
+    valuesInUrl(request, name).length === 0;
   for (const name of request.headers.keys())
-    if (name.startsWith("x-amz-") && !signed.includes(name) && !isSignedElsewhere(request, name)) unsigned.push(name);
+    if (name.startsWith("x-amz-") && !isSigned(name) && !isHoldersKey(name)) unsigned.push(name);
   if (unsigned.length === 0) return;
   const HeadersNotSigned = unsigned.join(", ");
   throw new S3Error("AccessDenied", "There were headers present in the request which were not signed", { HeadersNotSigned });
@@ -278,9 +286,13 @@ function checkSignedHeaders(request: S3Request, signed: readonly string[]): void
  * URL, and for `x-amz-content-sha256`, which is the last line of the canonical request. A header must never replace another value
  * that the signer has put into the URL.
  */
-function isSignedElsewhere({ headers, query }: S3Request, name: string): boolean {
-  const inUrl = [...query].filter(([parameter]) => parameter.toLowerCase() === name);
-  return (inUrl.length > 0 || name === "x-amz-content-sha256") && inUrl.every(([, value]) => value === headers.get(name));
+function isSignedElsewhere(request: S3Request, name: string): boolean {
+  const inUrl = valuesInUrl(request, name);
+  return (inUrl.length > 0 || name === "x-amz-content-sha256") && inUrl.every((value) => value === request.headers.get(name));
+}
+
+function valuesInUrl({ query }: S3Request, header: string): string[] {
+  return [...query].filter(([parameter]) => parameter.toLowerCase() === header).map(([, value]) => value);
 }
 
 /**

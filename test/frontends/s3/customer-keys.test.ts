@@ -184,6 +184,7 @@ test("copies change, add and remove the key, and a part can be copied from and i
   for (const [source, sourceKey, key] of [
     ["secret", KEY_A, {}],
     ["secret", KEY_A, B],
+    ["secret", undefined, A],
     ["plain", undefined, B],
   ] as const) {
     const upload = `/data/joined?uploadId=${(await send("POST", "/data/joined?uploads", key)).xml.textOf("UploadId")}`;
@@ -192,6 +193,25 @@ test("copies change, add and remove the key, and a part can be copied from and i
     await send("POST", upload, {}, xml("CompleteMultipartUpload", { Part: { PartNumber: 1, ETag: part.xml.textOf("ETag") } }));
     expect(String((await send("GET", "/data/joined", key)).bytes)).toBe(source === "plain" ? "ain" : "sec");
   }
+});
+
+test("the upload's key opens the source of a part only if it is the source's key", async () => {
+  for (const [key, refusal] of [
+    [B, "403 AccessDenied"],
+    [{}, "400 InvalidRequest"],
+  ] as const) {
+    const upload = `/data/stolen?uploadId=${(await send("POST", "/data/stolen?uploads", key)).xml.textOf("UploadId")}`;
+    expect(await outcome("PUT", `${upload}&partNumber=1`, { ...copyOf("/data/secret"), ...key })).toBe(refusal);
+  }
+});
+
+test("the holder of a link that signs the algorithm may add a key, and nothing else", async () => {
+  const link = caller.presign("GET", "/data/secret", { headers: { [`${CUSTOMER}algorithm`]: "AES256" } });
+  expect(await (await fetch(link, { headers: A })).text()).toBe(String(SECRET));
+  expect((await fetch(link, { headers: B })).status).toBe(403);
+  expect((await fetch(link, { headers: { ...A, "x-amz-meta-added": "1" } })).status).toBe(403);
+  const plain = await fetch(caller.presign("PUT", "/data/unasked"), { method: "PUT", headers: A, body: "x" });
+  expect([plain.status, await plain.text()]).toEqual([403, expect.stringContaining("HeadersNotSigned")]);
 });
 
 test("a form and a presigned URL take a key, and a website or an anonymous reader gets no stored bytes", async () => {

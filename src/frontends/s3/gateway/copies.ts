@@ -63,18 +63,21 @@ interface Source {
 }
 
 /**
- * The version to copy, and headers that name it.
+ * The version to copy, and headers that name it. If a request for a part has only the upload's key, that key must also open an
+ * encrypted source, as in MinIO.
  * @throws S3Error as requiredVersion and requireKeyOf; PreconditionFailed, InvalidRequest
  */
-export async function sourceVersion(call: Call, source: Target): Promise<Source> {
+export async function sourceVersion(call: Call, source: Target, into: "object" | "part"): Promise<Source> {
   const opening = call.views.reading(source, call.signer, () => openVersion(call, source));
   const stored = await opening.catch((error: unknown) => {
     if (!(error instanceof S3Error) || error.code !== "MethodNotAllowed") throw error;
     throw new S3Error("InvalidRequest", "The source of a copy may not be a delete marker.");
   });
-  const key = requireKeyOf(call, stored.version, "sourceKey");
+  const seal = sealOf(stored.version);
+  const sharesKey = into === "part" && seal !== undefined && call.sourceKey === undefined;
+  const key = requireKeyOf(call, stored.version, sharesKey ? "customerKey" : "sourceKey");
   const found = decrypted(stored, key);
-  const opened = { found, key, seal: sealOf(stored.version) };
+  const opened = { found, key, seal };
   checkConditions(call, found.version, "x-amz-copy-source-");
   if (source.atMs !== undefined) return { ...opened, headers: {} };
   const id = idOf(await call.buckets.versioned(source.bucket), found.version);
@@ -91,7 +94,7 @@ async function copyOnce(call: Call): Promise<S3Response> {
   const { settings } = write;
   const source = copySource(call);
   const [from, to] = [nameOf(source), nameOf(request)];
-  const opened = await sourceVersion(call, source);
+  const opened = await sourceVersion(call, source, "object");
   const { found, headers: ofSource } = opened;
   const { version } = found;
   const isRewritten = (opened.key === undefined) !== (call.customerKey === undefined);

@@ -165,7 +165,7 @@ export async function uploadPartCopy(call: Call): Promise<S3Response> {
   const { client } = call;
   const number = partNumber(call);
   const source = copySource(call);
-  const { found, headers, key: sourceKey } = await sourceVersion(call, source);
+  const { found, headers, key: sourceKey } = await sourceVersion(call, source, "part");
   const { sizeBytes } = found.version;
   const range = copiedRange(call, sizeBytes);
   const sizeHintBytes = range === undefined ? sizeBytes : range.end - range.start + 1;
