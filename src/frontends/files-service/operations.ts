@@ -67,6 +67,8 @@ export class FileOperations {
   async put(request: PutFileRequest, content: Content, options: ObjectPutOptions): Promise<FileChangeReply> {
     const { ifAbsent, ack, contentType, metadata, modifiedAtMs, modifiedNs = 0, mode } = request;
     if (modifiedNs >= NS_PER_MS) throw new QdfsError("BAD_USAGE", `modified_ns must be below ${NS_PER_MS}, not ${modifiedNs}`);
+    const { expectedChecksum = () => request.checksum } = options;
+    checkedChecksum(request.checksum);
     const {
       version,
       random,
@@ -77,8 +79,8 @@ export class FileOperations {
       checksum,
       warnings = [],
     } = await this.#client.put(this.#path, content, {
-      expectedChecksum: () => request.checksum,
       ...options,
+      expectedChecksum: () => checkedChecksum(expectedChecksum()),
       ifAbsent,
       ifVersion: expectedIn(request),
       ack: ack || undefined,
@@ -213,4 +215,10 @@ function infoOf(version: Version): FileInfo {
 
 function namesOf(nodes: Iterable<NodeNumber>): readonly string[] {
   return [...nodes].sort((a, b) => a - b).map(nodeName);
+}
+
+/** A checksum of another kind says nothing about the content, so it is no sign of damage. @throws QdfsError BAD_USAGE */
+function checkedChecksum(checksum: string = ""): string {
+  if (/^(xxh3:[0-9a-f]{16})?$/i.test(checksum)) return checksum.toLowerCase();
+  throw new QdfsError("BAD_USAGE", 'checksum must be "xxh3:" and 16 hex digits, or empty; nothing was done');
 }

@@ -16,6 +16,7 @@ import { delegationOf, deriveCredential } from "../../../src/core/access/file-cr
 import { keyFromSeed, SEED_BYTES } from "../../../src/core/access/keys.ts";
 import { certifiedIn, SUPERNODES_TLS_NAME } from "../../../src/core/access/server-names.ts";
 import { type Token, tokenIn } from "../../../src/core/access/token.ts";
+import { checksumOf, sha256 } from "../../../src/core/base/checksum.ts";
 import { codeOf, QdfsError } from "../../../src/core/base/errors.ts";
 import { MIB, SCRUB_PERIOD_MS } from "../../../src/core/limits.ts";
 import { WINDOW_OPERATIONS } from "../../../src/core/register/decide.ts";
@@ -79,6 +80,24 @@ describe("in an open cluster", () => {
     await cluster.stop();
   });
   const replicasOf = async (path: string) => (await cluster.client.stat(path)).replicas.map(({ node }) => node).sort();
+
+  test("a checksum of an unknown kind is a bad argument, and only a wrong one is damage", async () => {
+    const path = "/summed";
+    const endsOf = async (checksum: string) => [
+      await endOf(files.call("Put", { path, content, checksum })),
+      await endOf(
+        files.putStream([
+          { file: { path }, content },
+          { last: true, checksum },
+        ]),
+      ),
+    ];
+    expect(await endsOf(`sha256:${sha256(content)}`)).toEqual(Array(2).fill(expect.stringMatching(/^INVALID_ARGUMENT/)));
+    expect(await endsOf("xxh3:0000000000000000")).toEqual(Array(2).fill(expect.stringMatching(/^DATA_LOSS/)));
+    expect(await cluster.client.head(path)).toBeUndefined();
+    expect(await endsOf(checksumOf(content).toUpperCase())).toEqual(["OK", "OK"]);
+    await cluster.client.remove(path);
+  });
 
   test("every server writes and reads, and names the version and the DataNodes", async () => {
     expect(cluster.hosts.size).toBe(0);
