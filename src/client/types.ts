@@ -120,6 +120,37 @@ export interface FileClient {
  */
 export type Content = Uint8Array | AsyncIterable<Uint8Array>;
 
+/** A string is stored as UTF-8. */
+export type AnyBytes = string | ArrayBufferLike | ArrayBufferView;
+
+/** What the library's `put` takes. A Blob or a File also gives its type. */
+export type AnyContent = AnyBytes | Blob | AsyncIterable<AnyBytes> | Iterable<AnyBytes>;
+
+/** A version's number, or what a change, `head` or a read has returned. */
+export type AnyVersion = number | ExpectedVersion | FileVersion | ReadFacts;
+
+/** Values are stored as text. */
+export type AnyMetadata = Readonly<Record<string, string | number | boolean | null | undefined>>;
+
+export interface AnyEdit extends Omit<Edit, "bytes"> {
+  readonly bytes: AnyBytes;
+}
+
+interface OtherForms {
+  readonly addresses: string;
+  readonly ifVersion: AnyVersion;
+  readonly metadata: AnyMetadata;
+  readonly modified: Date | number;
+  readonly modifiedAtMs: Date;
+  /** The defaults are the first and the last byte. */
+  readonly range: { readonly start?: number; readonly end?: number };
+}
+
+/** The options, with the further forms that the library takes for some of them. */
+export type Lenient<Options> = {
+  readonly [Name in keyof Options]: Options[Name] | (Name extends keyof OtherForms ? OtherForms[Name] : never);
+};
+
 /**
  * `linearizable`: decided by quorums. `early-ack`: answered before W replicas had it. `eventual`: the answer of a single replica.
  */

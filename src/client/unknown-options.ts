@@ -25,10 +25,11 @@ const OPTIONS = {
   patch: names<Files.PatchOptions>({ ifVersion: 1, ...CHANGE, ...MODIFIED, signal: 1, sizeBytes: 1 }),
   makeDirectory: names<Files.DirectoryOptions>(CREATE),
   get: names<Files.GetOptions>({ ...READ, range: 1 }),
-  read: names<Files.ReadOptions>(READ),
+  read: names<Files.GetOptions>({ ...READ, range: 1 }),
   stat: names<Files.ReadOptions>(READ),
   head: names<Files.HeadOptions>({ timeoutMs: 1, version: 1 }),
   setAttributes: names<Files.OperationOptions>({ timeoutMs: 1 }),
+  "setAttributes.changes": names<Files.AttributeChanges>({ mode: 1, modified: 1, owner: 1, metadata: 1 }),
   versions: names<Files.VersionsOptions>({ timeoutMs: 1, below: 1, limit: 1 }),
   restore: names<Files.RestoreOptions>({ ...CHANGE, ifVersion: 1 }),
   remove: names<Files.RemoveOptions>({ ...CHANGE, always: 1, ifVersion: 1, trash: 1 }),
@@ -54,11 +55,13 @@ const OPTIONS = {
   "users.adopt": ["without"],
 };
 
+export type Method = keyof typeof OPTIONS;
+
 const WARNINGS_MAX = 100;
 const warned = new Set<string>();
 
 /** Emits a process warning once for each method and unknown option. Returns the options unchanged. */
-export function warnOfUnknown<Options extends object | undefined>(method: keyof typeof OPTIONS, options: Options): Options {
+export function warnOfUnknown<Options extends object | undefined>(method: Method, options: Options): Options {
   if (typeof options !== "object" || options === null) return options;
   const known = OPTIONS[method];
   for (const [name, value] of Object.entries(options)) {
@@ -69,15 +72,4 @@ export function warnOfUnknown<Options extends object | undefined>(method: keyof 
     process.emitWarning(`${problem}. Its options are: ${known.join(", ")}`, "QdfsWarning");
   }
   return options;
-}
-
-/** Makes the methods of `users` that take options warn about unknown ones. */
-export function withOptionWarnings(users: Users.UserManagement): Users.UserManagement {
-  for (const name of ["add", "addServiceAccount", "updateServiceAccount", "changeGroup", "import", "adopt"] as const) {
-    const method = users[name];
-    const checked = (subject: unknown, options?: object): unknown =>
-      Reflect.apply(method, users, [subject, warnOfUnknown(`users.${name}`, options)]);
-    Object.assign(users, { [name]: checked });
-  }
-  return users;
 }

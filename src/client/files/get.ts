@@ -10,7 +10,7 @@ import { isSealed, refuseSealed } from "../../core/register/sealed.ts";
 import type { Version } from "../../core/wire/generated/messages.ts";
 import { type ByteRange, type DownloadOptions, type DownloadPorts, download } from "../chunks/download.ts";
 import type { ObjectGetOptions } from "../objects.ts";
-import type { GetResult, ReadOptions, ReadResult } from "../types.ts";
+import type { GetOptions, GetResult, ReadResult } from "../types.ts";
 import { ageOf, inlineContent, type ReadPorts, readEventual, readStrong, versionIn } from "./read.ts";
 import { isInArchive, whereKept } from "./versions.ts";
 
@@ -96,18 +96,19 @@ async function fetchInline(ports: GetPorts, path: Path, { version, checksum }: V
 }
 
 /** Like `get`, but returns all bytes at once. If the file is overwritten meanwhile, reads the newest version instead. */
-export async function readWhole(ports: GetPorts, path: Path, options: ReadOptions): Promise<ReadResult> {
+export async function readWhole(ports: GetPorts, path: Path, options: GetOptions): Promise<ReadResult> {
   return await retry({ limit: RACE_ATTEMPTS_MAX, on: hasCode("CONFLICT") }, () => readOnce(ports, path, options));
 }
 
-async function readOnce(ports: GetPorts, path: Path, options: ReadOptions): Promise<ReadResult> {
+async function readOnce(ports: GetPorts, path: Path, options: GetOptions): Promise<ReadResult> {
   const { read, version, guarantee, register, bytes: inline } = await find(ports, path, options);
   refuseSealed(path, version);
   const fields = { path, version, guarantee, node: nodeName(read.node), ...ageOf(read) };
-  if (inline !== undefined) return { ...fields, bytes: inline };
-  const bytes = new Uint8Array(version.sizeBytes);
+  const range = options.range && rangeWithin(path, version, options.range);
+  if (inline !== undefined) return { ...fields, bytes: range ? inline.subarray(range.start, range.end + 1) : inline };
+  const bytes = new Uint8Array(range ? range.end - range.start + 1 : version.sizeBytes);
   let filled = 0;
-  for await (const piece of chunked(ports, register, version, { passing: true, isWanted: Boolean(options.version) })) {
+  for await (const piece of chunked(ports, register, version, { range, passing: true, isWanted: Boolean(options.version) })) {
     bytes.set(piece, filled);
     filled += piece.length;
   }
