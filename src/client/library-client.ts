@@ -6,6 +6,7 @@ import { refuseSealed } from "../core/register/sealed.ts";
 import type * as Admin from "./admin-types.ts";
 import type { Client as InternalClient } from "./client.ts";
 import { explanationRow } from "./explanation-row.ts";
+import { refuseIncomplete } from "./files/incomplete.ts";
 import { throwForLibrary } from "./library-errors.ts";
 import { absolute, attributeChanges, contentOf, editsOf, expectedVersion, optionsFor } from "./library-input.ts";
 import type * as Files from "./types.ts";
@@ -199,9 +200,17 @@ export class Client implements Files.FileClient {
     });
   }
 
-  /** Counts files and bytes under a prefix, as `qdfs du` does. @throws QdfsError CLUSTER_UNREACHABLE */
-  usage(prefix: string = "/", options?: { readonly reclaimable?: boolean }): Promise<Admin.Usage> {
-    return call(() => this.#client.usage(absolute(prefix), optionsFor("usage", options)));
+  /** Counts files and bytes under a prefix, as `qdfs du` does. @throws QdfsError CLUSTER_UNREACHABLE, LISTING_INCOMPLETE */
+  usage(
+    prefix: string = "/",
+    options?: { readonly reclaimable?: boolean; readonly allowIncomplete?: boolean },
+  ): Promise<Admin.Usage> {
+    return call(async () => {
+      const { reclaimable, allowIncomplete } = optionsFor("usage", options) ?? {};
+      const usage = await this.#client.usage(absolute(prefix), { reclaimable });
+      if (!allowIncomplete) refuseIncomplete(prefix, usage);
+      return usage;
+    });
   }
 
   /** What a get or put of the path would do, and why. A get is also performed. */

@@ -382,9 +382,14 @@ export interface ListOptions {
   readonly eventual?: boolean;
   /** How long to look for a SuperNode that answers; default: 4.3 s. */
   readonly reachMs?: number;
+  /** Do not fail if the list may lack recent changes. Its field `incomplete` then says so. */
+  readonly allowIncomplete?: boolean;
 }
 
-/** The entries, ordered by the bytes of their paths. They are fetched during iteration. */
+/**
+ * The entries, ordered by the bytes of their paths. They are fetched during iteration. If the list may lack recent changes, the
+ * iteration throws QdfsError LISTING_INCOMPLETE after the last entry.
+ */
 export interface FileList extends AsyncIterable<FileEntry> {
   /**
    * Valid once the iteration has ended. Empty if the list has every put that returned before it began. Otherwise it says what may

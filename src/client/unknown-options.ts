@@ -16,7 +16,7 @@ const READ = { timeoutMs: 1, version: 1, consistency: 1 } as const;
 const MODIFIED = { modifiedAtMs: 1, modifiedNs: 1 } as const;
 const CREATE = { ifAbsent: 1, ...CHANGE, ...MODIFIED, mode: 1, owner: 1, metadata: 1 } as const;
 const UPLOAD = { ack: 1, contentType: 1, kind: 1, sizeHintBytes: 1, resumeKey: 1, onProgress: 1, signal: 1 } as const;
-const LIST = { recursive: 1, node: 1, limit: 1, after: 1, withMoved: 1, eventual: 1, reachMs: 1 } as const;
+const LIST = { recursive: 1, node: 1, limit: 1, after: 1, withMoved: 1, eventual: 1, reachMs: 1, allowIncomplete: 1 } as const;
 const ACCOUNT = { name: 1, description: 1, expiresAtMs: 1, policy: 1 } as const;
 
 const OPTIONS = {
@@ -41,7 +41,7 @@ const OPTIONS = {
   trash: names<Files.ListOptions>(LIST),
   watch: names<Files.WatchOptions>({ after: 1, signal: 1, onTrouble: 1 }),
   status: ["eventual"],
-  usage: ["reclaimable"],
+  usage: ["reclaimable", "allowIncomplete"],
   scrub: ["start"],
   removeSuperNode: ["dryRun"],
   leave: names<LeaveRequest>({ node: 1, step: 1, dryRun: 1, acceptLoss: 1 }),

@@ -209,13 +209,17 @@ test("a listing is fetched page by page and says what may be missing", async () 
   });
   const client = await c.client();
   const all = async (limit?: number) => {
-    const listing = client.list("/", { limit });
+    const listing = client.list("/", { limit, allowIncomplete: true });
     const paths: string[] = [];
     for await (const { path } of listing) paths.push(path);
     return { paths, incomplete: listing.incomplete };
   };
   expect(await c.run(all())).toEqual({ paths: ["/a", "/b", "/c", "/d"], incomplete: "dn-2 is not reachable" });
   expect(await c.run(all(1))).toEqual({ paths: ["/a"], incomplete: "" });
+  const known: string[] = [];
+  const byDefault = Array.fromAsync(client.list("/"), ({ path }) => known.push(path)).catch((error) => error);
+  expect(await c.run(byDefault)).toMatchObject({ code: "LISTING_INCOMPLETE", details: { incomplete: "dn-2 is not reachable" } });
+  expect(known).toEqual(["/a", "/b", "/c", "/d"]);
 });
 
 const EMPTY_ENTRY = {

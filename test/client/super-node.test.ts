@@ -38,7 +38,7 @@ async function cluster(supernodes = ALL, addresses = supernodes, options = {}) {
     return [result, c.runtime.clock.monotonicMs() - beganMs];
   };
   const list = async () => {
-    const listing = client.list("/");
+    const listing = client.list("/", { allowIncomplete: true });
     const paths = [];
     for await (const { path } of listing) paths.push(path);
     return listing.incomplete || paths;

@@ -54,7 +54,11 @@ export const SYNC_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     name: "sync-deletes-after-failure",
     wrong: "a sync deletes although a file could not be copied",
     edits: [
-      { file: "src/host/sync/sync-tree.ts", find: "const deletes = report.batch.failed === 0 &&", replace: "const deletes =" },
+      {
+        file: "src/host/sync/sync-tree.ts",
+        find: "const deletes = report.batch.failed === 0;",
+        replace: "const deletes = true;",
+      },
     ],
     test: DELETIONS,
   },
@@ -95,31 +99,13 @@ export const SYNC_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     test: DELETIONS,
   },
   {
-    name: "sync-incomplete-copy-accepted",
-    wrong: "the deletions begin although the source's listing was incomplete",
-    edits: [{ file: "src/host/sync/sync-tree.ts", find: ' && source.incomplete === "";', replace: ";" }],
-    test: DELETIONS,
-  },
-  {
-    name: "sync-incomplete-lookup-accepted",
-    wrong: "a file is deleted because an incomplete listing lacks it",
-    edits: [
-      {
-        file: "src/host/sync/extras.ts",
-        find: 'if (source.incomplete !== "") throw new QdfsError("CLUSTER_WAITING", source.incomplete); yield item;',
-        replace: "yield item;",
-      },
-    ],
-    test: DELETIONS,
-  },
-  {
     name: "sync-incomplete-last-listing-accepted",
     wrong: "an incomplete listing decides which local files are spared",
     edits: [
       {
         file: "src/host/sync/extras.ts",
-        find: 'if (source.incomplete !== "") throw new QdfsError("CLUSTER_WAITING", source.incomplete); return items',
-        replace: "return items",
+        find: "source.items(refusing)",
+        replace: "source.items(failed)",
       },
     ],
     test: DELETIONS,
@@ -130,16 +116,22 @@ export const SYNC_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     edits: [
       {
         file: "src/host/sync/cluster-side.ts",
-        find: "yield top; } this.#incomplete ||= listing.incomplete;",
-        replace: "yield top; }",
+        find: "if (failure !== undefined) return failed(this.#root, failure); if (isEmpty) {",
+        replace: "if (isEmpty) {",
       },
     ],
     test: DELETIONS,
   },
   {
     name: "sync-incomplete-page-forgotten",
-    wrong: "the lookups do not note that a page was incomplete",
-    edits: [{ file: "src/host/sync/ordered-lookups.ts", find: "this.incomplete ||= listing.incomplete;", replace: "" }],
+    wrong: "a file is deleted because an incomplete page lacks it",
+    edits: [
+      {
+        file: "src/host/sync/ordered-lookups.ts",
+        find: "limit: LIST_PAGE_MAX }",
+        replace: "limit: LIST_PAGE_MAX, allowIncomplete: true }",
+      },
+    ],
     test: DELETIONS,
   },
   {

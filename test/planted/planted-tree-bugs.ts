@@ -6,12 +6,7 @@ const COPIES = "test/host/sync/copies.test.ts";
 export const TREE_GUARD_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/host/sync/cluster-side.ts", COPIES, [
     ["a bug hides left-out objects from a copy", "if (!isOperatingFailure(error)) throw error;", "", "unreadable record"],
-    [
-      "a missing directory of the past looks empty",
-      'if (isEmpty && this.#root !== ROOT && listing.incomplete === "")',
-      "if (false)",
-      "did not exist",
-    ],
+    ["a missing directory of the past looks empty", "if (isEmpty && this.#root !== ROOT)", "if (false)", "did not exist"],
     ["a tree is copied below a file", 'if (name === "")', "if (false)", "target that is a file"],
   ]),
   ...disabledGuards("src/host/sync/compare.ts", COPIES, [

@@ -29,7 +29,7 @@ import { checkTargetOfMatch, parseTarget, resolveDirectory, resolveTarget } from
 import type { Paths } from "../locations/top-directory.ts";
 import { onVersion, type TypedFile } from "../locations/typed-files.ts";
 import { BatchReport, forEachItem, manyAtOnce } from "../output/batch-report.ts";
-import { type Output, sayIncomplete } from "../output/output.ts";
+import type { Output } from "../output/output.ts";
 import { adviseIfInterrupted } from "../process/signals.ts";
 import { WriteCommand } from "./write-command.ts";
 
@@ -215,7 +215,9 @@ export abstract class TwoPathsCommand extends WriteCommand {
     const by = author();
     const isMove = this.participle === "moved";
     const leftBehind = new Set<Path>();
+    let isListed = true;
     const failed: OnFailure = (location, failure) => {
+      isListed &&= failure.code !== "LISTING_INCOMPLETE";
       leftBehind.add(location);
       report.fail(location, failure);
     };
@@ -250,15 +252,18 @@ export abstract class TwoPathsCommand extends WriteCommand {
       // A directory in which something stays must keep its mode, so its marker is only copied.
       const staying = new Set([...leftBehind].flatMap((path) => directoriesAbove(path).map(markerOf)));
       await manyAtOnce(output, to, each(markers), async (step) => {
-        if (!staying.has(step.path)) return await carryStep(step);
+        if (isListed && !staying.has(step.path)) return await carryStep(step);
         await report.guard(step.path, async () => void (await ifFound(client.copy(step.path, step.target, { by }))));
       });
       // If B is above A, some targets may be inside A. They are written last, so that the listing of A cannot find them again.
-      for (const step of inward.sort((a, b) => a.path.length - b.path.length)) await carryStep(step);
+      // A file of A that was not listed, or has failed, must not be replaced.
+      for (const step of isListed ? inward.sort((a, b) => a.path.length - b.path.length) : []) {
+        if (!leftBehind.has(step.target)) await carryStep(step);
+        else failed(step.path, new QdfsError("ALREADY_EXISTS", `${step.target} could not be ${this.participle} first`));
+      }
     } finally {
       adviseIfInterrupted(undefined);
     }
-    sayIncomplete(output, source);
     output.explain(`${typedName(from)} → ${typedName(to)}`);
     output.notice(this.dryRun ? `${formatFiles(report.done)} would be ${this.participle}` : formatFiles(report.done));
     report.finish();

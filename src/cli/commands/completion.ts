@@ -165,7 +165,7 @@ async function pathsFrom(client: Client, word: string): Promise<readonly string[
   const directory = word.slice(0, word.lastIndexOf("/") + 1);
   // Everything that begins with the word comes after it, and the word itself may be complete.
   const after = word === directory ? undefined : word.slice(0, -1);
-  for await (const entry of client.list(directory, { after, eventual: true })) {
+  for await (const entry of client.list(directory, { after, eventual: true, allowIncomplete: true })) {
     const { path } = entry;
     if (path > word && !path.startsWith(word)) break;
     const shown = formatEntryPath(entry);

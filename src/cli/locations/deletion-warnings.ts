@@ -117,10 +117,9 @@ async function checkTrash(client: Client): Promise<TrashCheck> {
     if (statusOf(versioned) === "Enabled" || isKeeping(keep, client.timeMs())) return true;
     return !hasNoTrash && client.map.policy.keepVersions > 0;
   };
-  const listing = client.list(ROOT);
   const names: string[] = [];
   let keepsTopFile = false;
-  for await (const { path, directory } of listing) {
+  for await (const { path, directory } of client.list(ROOT)) {
     if (directory && !path.includes("/", 1)) names.push(path.slice(1));
     else keepsTopFile = client.map.policy.keepVersions > 0;
   }
@@ -130,8 +129,8 @@ async function checkTrash(client: Client): Promise<TrashCheck> {
   });
   return {
     withoutTrash: names.filter((name) => answers.get(name) === false),
-    isComplete: listing.incomplete === "" && names.every((name) => answers.get(name) !== undefined),
-    mayKeepAny: keepsTopFile || listing.incomplete !== "" || names.some((name) => answers.get(name) !== false),
+    isComplete: names.every((name) => answers.get(name) !== undefined),
+    mayKeepAny: keepsTopFile || names.some((name) => answers.get(name) !== false),
   };
 }
 

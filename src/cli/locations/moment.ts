@@ -12,7 +12,7 @@ import type { Version } from "../../core/wire/generated/messages.ts";
 import { Buckets } from "../../frontends/buckets/buckets.ts";
 import { ambiguityOf, coverageOf, type PastStore } from "../../frontends/past/coverage.ts";
 import { parseMoment } from "../flags/at-flag.ts";
-import { type Output, sayIncomplete } from "../output/output.ts";
+import type { Output } from "../output/output.ts";
 import { type Candidate, candidatesOf } from "./patterns.ts";
 import type { TypedFile } from "./typed-files.ts";
 
@@ -69,13 +69,11 @@ export class Moment {
   /** The candidates for patterns: the files and directories of that time. With `orNow`, those of today count, too. */
   async *names(directory: Path, { orNow = false, filesOnly = false } = {}): AsyncIterable<Candidate> {
     await this.check(directory);
-    const listing = this.store.client.past(directory, this.atMs);
-    for await (const { path, past, now, isDropped } of listing) {
+    for await (const { path, past, now, isDropped } of this.store.client.past(directory, this.atMs)) {
       if (past === undefined && !(isDropped && (await this.mayLackVersion(path))) && !(orNow && now !== undefined)) continue;
       if (filesOnly) yield path;
       else yield* candidatesOf(path, directory);
     }
-    sayIncomplete(this.#output, listing);
   }
 
   /** A file hides a directory of the same name. */

@@ -58,7 +58,9 @@ export async function checkTargetOfMatch(client: Client, output: Output, from: P
   // An existing file is replaced as usual, unless it looks like the result of that mistake.
   if (!losesExtension && (await looksLikeFile(client, to))) return;
   const hint = `write ${shellQuote(`${typedName(to)}/`)} for a directory, or add -T for a file`;
-  const deleted = await Array.fromAsync(client.trash(to, { limit: 2, withMoved: true, withEmpty: true })).catch(ignoreFailure);
+  const deleted = await Array.fromAsync(
+    client.trash(to, { limit: 2, withMoved: true, withEmpty: true, allowIncomplete: true }),
+  ).catch(ignoreFailure);
   if (deleted?.some(({ path }) => path !== to))
     throw new QdfsError("BAD_USAGE", `${typedName(to)} was a directory, and would now be the name of a file`, { path: to, hint });
   if (losesExtension)

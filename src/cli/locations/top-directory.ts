@@ -35,13 +35,15 @@ async function reachOf(
 ): Promise<"everything" | "buckets" | undefined> {
   const doomed = new Set(targets.map(({ path }) => path));
   if (doomed.has(ROOT))
-    return (await Array.fromAsync(client.list(ROOT, { recursive: true, limit: 1 }))).length > 0 ? "everything" : undefined;
+    return (await Array.fromAsync(client.list(ROOT, { recursive: true, limit: 1, allowIncomplete: true }))).length > 0
+      ? "everything"
+      : undefined;
   const [named, reached] = [topNames(typed), topNames(targets)];
   const hasTopPattern = [...reached].some((name) => !named.has(name));
   if (!hasTopPattern && !(recursive && reached.size > 1)) return undefined;
   let [removesAny, reachesBucket, keepsTopFile] = [false, false, false];
   const empties = async (directory: Path): Promise<boolean> => {
-    for await (const entry of client.list(directory)) {
+    for await (const entry of client.list(directory, { allowIncomplete: true })) {
       const path = unmarked(entry.path);
       if (path === directory) continue;
       const isTopFile = directory === ROOT && !entry.directory;
@@ -73,7 +75,7 @@ export async function sweptBySync(
 ): Promise<readonly TreeItem[]> {
   const swept: TreeItem[] = [];
   let keepsAny = false;
-  for await (const { path, directory, sizeBytes, modifiedAtMs } of client.list(ROOT)) {
+  for await (const { path, directory, sizeBytes, modifiedAtMs } of client.list(ROOT, { allowIncomplete: true })) {
     const location = unmarked(path);
     const item: TreeItem = { name: location.slice(1), kind: directory ? "directory" : "file", location, sizeBytes, modifiedAtMs };
     if (ignored(item) || (await isInSource(item))) keepsAny = true;

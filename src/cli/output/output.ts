@@ -78,8 +78,8 @@ export class Output implements Reporter {
    * Records that a part of the job is not done. The command continues with what it can do safely, and `conclude` then makes it
    * fail. The message says what is missing. For one of many files, use a BatchReport, which limits what it prints.
    */
-  failLater(failure: QdfsError): void {
-    this.#shortfalls.set(failure.message, failure);
+  failLater(failure: QdfsError | undefined): void {
+    if (failure !== undefined) this.#shortfalls.set(failure.message, failure);
   }
 
   /**
@@ -179,12 +179,6 @@ function noticeLine(text: string, server: string | undefined): string {
   const line = server === undefined ? undefined : parseJson(text);
   if (typeof line === "object" && line !== null) return JSON.stringify({ ...line, server });
   return logLine("json", Date.now(), "info", text, { server });
-}
-
-/** Warns after a listing that may be incomplete. */
-export function sayIncomplete(output: Output, listing: { readonly incomplete: string }): void {
-  if (listing.incomplete !== "")
-    output.warning(`the listing may be incomplete: ${listing.incomplete}`, { incomplete: listing.incomplete });
 }
 
 /** Formats rows as a table with titles. */

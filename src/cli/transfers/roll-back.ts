@@ -1,5 +1,7 @@
 /** Carries out `qdfs restore --at`. */
+
 import type { Client } from "../../client/connect.ts";
+import { listingFailure } from "../../client/files/incomplete.ts";
 import { missingThen } from "../../client/files/past.ts";
 import type { RestoreResult } from "../../client/types.ts";
 import { type Exit, ignoreFailure, QdfsError } from "../../core/base/errors.ts";
@@ -76,9 +78,8 @@ export class Rollback {
       return this.#take(step);
     });
     for (const path of suspects) await this.#checkUnchanged(path);
-    const { incomplete } = plan.listing;
-    if (incomplete !== "")
-      this.#report.fail(directory, new QdfsError("CLUSTER_WAITING", `the listing is incomplete: ${incomplete}`));
+    const failure = listingFailure(directory, plan.listing);
+    if (failure !== undefined) this.#report.fail(directory, failure);
     else if (plan.isEmpty) await refuseMissing(this.#client, directory);
   }
 

@@ -8,7 +8,7 @@ import { formatCount, formatDuration, formatFiles, formatSize, roundedMs } from 
 import type { OnFailure, Sides, TreeItem } from "../../host/sync/side.ts";
 import { type CopyTreeOptions, syncTree, type TreeObserver } from "../../host/sync/sync-tree.ts";
 import { BatchReport } from "../output/batch-report.ts";
-import { type Output, sayIncomplete } from "../output/output.ts";
+import type { Output } from "../output/output.ts";
 import { startProgress } from "../output/progress.ts";
 import { adviseIfInterrupted } from "../process/signals.ts";
 
@@ -96,10 +96,6 @@ export class TreeReport implements TreeObserver {
 
   notice(text: string): void {
     this.#output.notice(text);
-  }
-
-  sourceEnded(): void {
-    sayIncomplete(this.#output, this.#sides.source);
   }
 
   /** The totals that --json prints. */

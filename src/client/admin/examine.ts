@@ -175,7 +175,7 @@ async function files(
   live: ReadonlySet<NodeNumber>,
 ): Promise<FileObservations | undefined> {
   // List one file more than we compare, to learn whether the listing was cut off.
-  const listing = new Listing(ports, "/", ListKind.FILES, { recursive: true, limit: filesMax + 1 });
+  const listing = new Listing(ports, "/", ListKind.FILES, { recursive: true, limit: filesMax + 1, allowIncomplete: true });
   return await ifKnown(fileHealth(ports, listing, filesMax, live));
 }
 

@@ -1,5 +1,4 @@
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, type Path, parseNodeName } from "../../core/base/ids.ts";
 import { type NodeSelector, parseNodeSelector } from "../../core/cluster/membership/node-names.ts";
 import { CATALOGUE_BEHIND_MS, LIST_PAGE_MAX, RETRY_MAX_MS } from "../../core/limits.ts";
@@ -14,6 +13,7 @@ import {
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";
 import type { ListOptions } from "../types.ts";
+import { refuseIncomplete } from "./incomplete.ts";
 
 /** Whether another SuperNode may know more. */
 export function isIncomplete({ incomplete, ageMs = 0 }: { readonly incomplete: string; readonly ageMs?: number }): boolean {
@@ -33,7 +33,7 @@ export interface ListingOptions extends ListOptions {
 
 /**
  * The entries under a prefix, ordered by the bytes of their paths. Pages are fetched during iteration. `incomplete`, `ageMs` and
- * `prefixIsFile` are valid once the iteration has ended.
+ * `prefixIsFile` describe the pages so far. After its last entry, an incomplete listing throws LISTING_INCOMPLETE.
  */
 export class Listing implements AsyncIterable<ListEntry> {
   /** Empty if the listing has every put that returned before it began. Otherwise it says what may be missing. */
@@ -99,6 +99,7 @@ export class Listing implements AsyncIterable<ListEntry> {
       after = page.entries.at(-1)?.path ?? after;
       more = page.more && page.entries.length > 0;
     }
+    if (!this.#options.allowIncomplete) refuseIncomplete(this.#prefix, this);
   }
 
   async #page(request: ListRequest, reachMs: number | undefined): Promise<ListReply> {
@@ -111,10 +112,10 @@ export class Listing implements AsyncIterable<ListEntry> {
   }
 }
 
-/** What a complete listing shows of one file, which may be deleted. @throws QdfsError CLUSTER_WAITING */
+/** What a complete listing shows of one file, which may be deleted. @throws QdfsError LISTING_INCOMPLETE */
 export async function listedEntry({ superNodes }: ListingPorts, path: Path): Promise<NameEntry | undefined> {
   const request = { prefix: path, delimiter: "", after: "", limit: 1, deleted: true, eventual: false };
   const { entries, incomplete } = await superNodes.call((server) => server.names(request), { isIncomplete });
-  if (incomplete !== "") throw new QdfsError("CLUSTER_WAITING", `the list of files is incomplete: ${incomplete}`);
+  refuseIncomplete(path, { incomplete });
   return entries.find(({ name }) => name === path);
 }

@@ -2,6 +2,7 @@
  * Files as they were at a time. The time of a version is stamped by its coordinator, and is never earlier than that of the
  * version before (mutations.ts). So the newest version that is not later than the requested time was current then.
  */
+
 import { QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { isMarker, markerOf } from "../../core/base/register-name.ts";
@@ -17,6 +18,7 @@ import {
 } from "../../core/wire/generated/messages.ts";
 import type { NamesOptions } from "../objects.ts";
 import type { ListOptions } from "../types.ts";
+import { refuseIncomplete } from "./incomplete.ts";
 import { type ReadPorts, readStrong } from "./read.ts";
 import { archivedAt, versionsOf } from "./versions.ts";
 
@@ -48,6 +50,7 @@ interface Lister {
 /**
  * The marker of a directory and all names below it, in byte order. They come from one listing of both existing and deleted
  * names, so a concurrent deletion hides none. If the path is or was a file instead of a directory, that file is the last entry.
+ * After its last entry, an incomplete listing throws LISTING_INCOMPLETE.
  */
 export class PastListing implements AsyncIterable<PastFile> {
   /** Says which names may be missing, or is empty. It is valid once the iteration has ended. */
@@ -56,8 +59,10 @@ export class PastListing implements AsyncIterable<PastFile> {
   readonly #lister: Lister;
   readonly #directory: Path;
   readonly #atMs: number;
+  readonly #allowsIncomplete: boolean;
 
-  constructor(ports: ReadPorts, lister: Lister, directory: Path, atMs: number) {
+  constructor(ports: ReadPorts, lister: Lister, directory: Path, atMs: number, allowsIncomplete: boolean) {
+    this.#allowsIncomplete = allowsIncomplete;
     this.#ports = ports;
     this.#lister = lister;
     this.#directory = directory;
@@ -71,9 +76,11 @@ export class PastListing implements AsyncIterable<PastFile> {
       isDirectory ||= file.now !== undefined;
       yield file;
     }
-    if ((wasDirectory && isDirectory) || this.#directory === markerOf(this.#directory)) return;
-    const file = await pastFile(this.#ports, this.#directory, this.#atMs);
-    if (file.past !== undefined || file.isDropped ? !wasDirectory : file.now !== undefined && !isDirectory) yield file;
+    if (!(wasDirectory && isDirectory) && this.#directory !== markerOf(this.#directory)) {
+      const file = await pastFile(this.#ports, this.#directory, this.#atMs);
+      if (file.past !== undefined || file.isDropped ? !wasDirectory : file.now !== undefined && !isDirectory) yield file;
+    }
+    if (!this.#allowsIncomplete) refuseIncomplete(this.#directory, this);
   }
 
   async *#below(): AsyncGenerator<PastFile, undefined> {
@@ -99,8 +106,8 @@ export class PastListing implements AsyncIterable<PastFile> {
   async #details(names: readonly NameEntry[], after: string): Promise<ReadonlyMap<Path, ListEntry>> {
     const limit = names.filter(({ deleted }) => !deleted).length;
     const details = new Map<Path, ListEntry>();
-    for await (const entry of this.#lister.list(this.#directory, { recursive: true, eventual: true, after, limit }))
-      details.set(entry.path, entry);
+    const options = { recursive: true, eventual: true, allowIncomplete: true, after, limit };
+    for await (const entry of this.#lister.list(this.#directory, options)) details.set(entry.path, entry);
     return details;
   }
 

@@ -29,7 +29,10 @@ export function oldBytesOf({ oldVersionBytes, trashBytes }: SizesByKind): number
 export async function oldDataByBucket(client: Client, bucketsMax: number = BUCKETS_MAX): Promise<OldDataByBucket> {
   const names = new Set<string>();
   let isComplete = true;
-  for (const listing of [client.trash(ROOT, { recursive: false }), client.list(ROOT)]) {
+  for (const listing of [
+    client.trash(ROOT, { recursive: false, allowIncomplete: true }),
+    client.list(ROOT, { allowIncomplete: true }),
+  ]) {
     let entries = 0;
     for await (const { path, directory } of listing) {
       if (directory) names.add(path.slice(1));

@@ -148,7 +148,7 @@ export class FileOperations {
     const empty = { entries: [], nextAfter: "", incomplete: "", unconfirmed: "" };
     if (request.describeCluster) return { ...empty, cluster: await this.#cluster() };
     if (request.checkTrash) return { ...empty, inTrash: await isInTrash(this.#client, this.#path) };
-    const { recursive, datanode, eventual, limit, after } = request;
+    const { recursive, datanode, eventual, limit, after, allowIncomplete } = request;
     const count = Math.min(limit || ENTRIES_MAX, ENTRIES_MAX);
     if (request.leftOut) {
       await this.#client.refreshMap();
@@ -159,6 +159,7 @@ export class FileOperations {
       recursive,
       node: datanode || undefined,
       eventual,
+      allowIncomplete,
       limit: count + 2,
       after,
       ...reach,

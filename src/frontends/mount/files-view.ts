@@ -17,7 +17,6 @@ import { Buckets } from "../buckets/buckets.ts";
 import { RecentValues } from "../buckets/recent.ts";
 import { coverageOf, type PastStore } from "../past/coverage.ts";
 import type { Catalogue } from "./catalogue.ts";
-import { MountError } from "./errors.ts";
 import type { MountOptions } from "./types.ts";
 import { VERSIONS_NAME, VersionsView } from "./versions-view.ts";
 import { type FindOptions, type FoundEntry, inlineOf, type NamesPage, type Place, typeOf, type View } from "./view.ts";
@@ -135,11 +134,8 @@ export class FilesView implements View {
       const count = isListed ? 1 : await this.#catalogue.count(directory, 1);
       return count === undefined ? isListed === undefined : count > 0;
     }
-    const listing = this.#client.past(directory, atMs);
-    for await (const { path, past, isDropped } of listing)
+    for await (const { path, past, isDropped } of this.#client.past(directory, atMs))
       if (path !== directory && (past !== undefined || (isDropped && !(await this.#isExact(path, atMs))))) return true;
-    if (listing.incomplete !== "")
-      throw new MountError("EIO", `the listing of ${directory} is incomplete: ${listing.incomplete}`);
     return false;
   }
 

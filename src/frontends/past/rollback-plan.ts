@@ -38,7 +38,7 @@ export class RollbackPlan {
   readonly #withGaps = new Set<Path>();
 
   constructor(store: PastStore, directory: Path, atMs: number, clocks: WindowClocks) {
-    this.listing = store.client.past(directory, atMs);
+    this.listing = store.client.past(directory, atMs, { allowIncomplete: true });
     this.#store = store;
     this.#directory = directory;
     this.#atMs = atMs;

@@ -1,6 +1,7 @@
 /** What is at a path of the cluster: questions that commands ask in addition to their actual operation. */
 
 import { type FileAccess, isDirect } from "../../client/file-access.ts";
+import { listingFailure } from "../../client/files/incomplete.ts";
 import { codeOf, type ErrorCode, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { ifFound } from "../../core/base/if-found.ts";
@@ -14,6 +15,7 @@ import { isSealedRefusal } from "../../core/register/sealed.ts";
 const UNKNOWN: readonly ErrorCode[] = [
   "CLUSTER_UNREACHABLE",
   "CLUSTER_WAITING",
+  "LISTING_INCOMPLETE",
   "NODE_UNREACHABLE",
   "NODE_SILENT",
   "NOT_ALLOWED",
@@ -42,15 +44,20 @@ export async function isDirectory(client: FileAccess, path: Path): Promise<boole
   if (!isRegisterName(marker)) return false; // A path of the greatest length leaves no room for anything below it.
   // A SuperNode that is alive answers this question at once. Only then is it worth waiting for a complete listing, which shows
   // directories that were created just now.
-  for await (const entry of client.list(path, { eventual: true, reachMs: PROBE_MS, limit: 1 }))
+  for await (const entry of client.list(path, { eventual: true, reachMs: PROBE_MS, limit: 1, allowIncomplete: true }))
     if (entry.path !== path) return true;
-  if (!isDirect(client)) return (await hasEntriesBelow(client, path)) || (await client.head(marker)) !== undefined;
-  const { entries, incomplete } = await client.names(marker, { limit: 1 }); // the marker is among them
-  return entries.length > 0 || (incomplete !== "" && (await exists(client, marker)));
+  const page = isDirect(client) ? await client.names(marker, { limit: 1 }) : await entriesBelow(client, path);
+  if (page.entries.length > 0) return true;
+  // The marker is among the names of a complete page, but not in a listing.
+  const failure = listingFailure(path, page);
+  if (failure === undefined) return !isDirect(client) && (await client.head(marker)) !== undefined;
+  if (await exists(client, marker)) return true;
+  throw failure;
 }
 
-async function hasEntriesBelow(client: FileAccess, directory: Path): Promise<boolean> {
-  return (await Array.fromAsync(client.list(directory, { limit: 1 }))).some(({ path }) => path !== directory);
+async function entriesBelow(client: FileAccess, directory: Path) {
+  const listing = client.list(directory, { limit: 1, allowIncomplete: true });
+  return { entries: (await Array.fromAsync(listing)).filter(({ path }) => path !== directory), incomplete: listing.incomplete };
 }
 
 /** For commands that found nothing below a directory. @throws QdfsError NOT_FOUND: there is no such directory */

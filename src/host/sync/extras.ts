@@ -19,7 +19,6 @@ async function* lackingItems(sides: Sides, wasSourceEmpty: boolean, failed: OnFa
   for await (const item of target.items(failed)) {
     if (item.name === "" || !(await lacks(source, item, failed))) continue;
     if (wasSourceEmpty) throw emptySource(sides);
-    if (source.incomplete !== "") throw new QdfsError("CLUSTER_WAITING", source.incomplete);
     yield item;
   }
 }
@@ -37,7 +36,11 @@ async function withoutListed(
   const doomed = Map.groupBy(items, (item) => foldName(keyOf(item)));
   const spared = new Set<TreeItem>();
   let before = "";
-  for await (const listed of source.items(failed)) {
+  const refusing: OnFailure = (location, failure) => {
+    if (failure.code === "LISTING_INCOMPLETE") throw failure;
+    failed(location, failure);
+  };
+  for await (const listed of source.items(refusing)) {
     const above = directoriesUpTo(listed.name, (directory) => before.startsWith(markerOf(directory)));
     for (const key of [...above.map(markerOf), keyOf(listed)]) {
       for (const item of doomed.get(foldName(key)) ?? [])
@@ -45,7 +48,6 @@ async function withoutListed(
     }
     before = listed.name;
   }
-  if (source.incomplete !== "") throw new QdfsError("CLUSTER_WAITING", source.incomplete);
   return items.filter((item) => !spared.has(item));
 }
 

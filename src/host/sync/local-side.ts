@@ -39,7 +39,6 @@ export interface LocalSideOptions {
 /** A local directory. */
 export class LocalSide implements TreeSide {
   readonly isLocal = true;
-  readonly incomplete = "";
   readonly occupied = new Set<string>();
   readonly #root: string;
   readonly #options: LocalSideOptions;

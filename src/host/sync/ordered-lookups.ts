@@ -12,8 +12,6 @@ import type { ListEntry } from "../../core/wire/generated/messages.ts";
 import { fileAbove } from "./collisions.ts";
 
 export class OrderedLookups {
-  /** What the listing may have missed so far; empty: nothing. */
-  incomplete = "";
   readonly #client: FileAccess;
   readonly #root: Path;
   readonly #findsCollisions: boolean;
@@ -35,7 +33,7 @@ export class OrderedLookups {
 
   /**
    * Finds a file, or the marker of a directory. If the name does not come after the last one, a new listing begins.
-   * @throws QdfsError CLUSTER_UNREACHABLE: no SuperNode lists the directory
+   * @throws QdfsError CLUSTER_UNREACHABLE: no SuperNode lists the directory; LISTING_INCOMPLETE
    */
   async find(name: Path): Promise<ListEntry | undefined> {
     if (compareUtf8(name, this.#asked) <= 0) [this.#page, this.#isLast, this.#passed] = [[], false, []];
@@ -82,7 +80,6 @@ export class OrderedLookups {
     if (skipped !== undefined) this.#passed = [...this.#passed, skipped];
     const listing = this.#client.list(this.#root, { recursive: true, after: isAhead ? near : last, limit: LIST_PAGE_MAX });
     this.#page = await Array.fromAsync(listing);
-    this.incomplete ||= listing.incomplete;
     this.#at = 0;
     this.#isLast = this.#page.length < LIST_PAGE_MAX;
   }

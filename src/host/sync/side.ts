@@ -52,11 +52,12 @@ export interface TreeSide {
   locationOf(name: string): string;
   /** Whether the root of the tree exists. */
   exists(): Promise<boolean>;
-  /** What `items` and `find` may have missed so far; empty: nothing. */
-  readonly incomplete: string;
   /** What `items` found that cannot be stored as it is (irregular.ts); empty: nothing. */
   readonly irregular: string;
-  /** The root and everything below it, in byte order of `keyOf`. Unreadable items are reported to `failed` and skipped. */
+  /**
+   * The root and everything below it, in byte order of `keyOf`. Unreadable items are reported to `failed` and skipped. An
+   * incomplete listing is reported as a failure of the root.
+   */
   items(failed: OnFailure): AsyncIterable<TreeItem>;
   /** Reports the objects that exist but are not among `items`, because a move from MinIO has left them out. Call it first. */
   reportLeftOut?(failed: OnFailure): Promise<void>;

@@ -58,8 +58,6 @@ export interface TreeObserver {
   made(item: TreeItem): void;
   deleted(item: TreeItem): void;
   notice(text: string): void;
-  /** The source has been read to its end. */
-  sourceEnded(): void;
 }
 
 interface Job extends Sides {
@@ -86,7 +84,6 @@ export async function syncTree(sides: Sides, options: CopyTreeOptions, report: T
   };
   await sides.source.reportLeftOut?.(report.onFailure);
   await (options.delete ? mirror(job) : copy(job, pairs(sourceItems(job), job.target, report.onFailure)));
-  report.sourceEnded();
   await writer.finish(report.onFailure);
 }
 
@@ -192,7 +189,7 @@ async function mirror(job: Job): Promise<void> {
   }
   const unobstructed = pairs(items(), target, report.onFailure, (_, { name }) => obstacles.add(name));
   await copy(job, unobstructed);
-  const deletes = report.batch.failed === 0 && source.incomplete === "";
+  const deletes = report.batch.failed === 0;
   if (deletes) await deleteExtras(job, isSourceEmpty);
   else report.notice("nothing was deleted, because not everything could be copied");
   if (obstacles.size === 0) return;

@@ -124,7 +124,7 @@ async function compareListing(
 ): Promise<readonly string[]> {
   const untilMs = runtime.clock.monotonicMs() + LISTING_TIMEOUT_MS;
   for (;;) {
-    const listing = client.list(directory, { recursive: true });
+    const listing = client.list(directory, { recursive: true, allowIncomplete: true });
     const listed = new Map<Path, number>();
     let incomplete: string;
     try {

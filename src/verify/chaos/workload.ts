@@ -195,7 +195,7 @@ export class Workload {
 
   async #list(client: number, round: Round): Promise<void> {
     const callNs = this.nowNs();
-    const listing = this.#client(client).list(round.directory, { recursive: true });
+    const listing = this.#client(client).list(round.directory, { recursive: true, allowIncomplete: true });
     const entries: { path: string; version: number }[] = [];
     for await (const { path, version, directory } of listing) if (!directory) entries.push({ path, version });
     const recorded: RecordedListing = {

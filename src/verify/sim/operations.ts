@@ -233,7 +233,7 @@ async function list({ client: number }: PlannedOperation, context: OperationCont
 }
 
 export async function listAll(client: Client): Promise<{ readonly entries: readonly ListEntry[]; readonly incomplete: string }> {
-  const listing = client.list(DIRECTORY, { recursive: true });
+  const listing = client.list(DIRECTORY, { recursive: true, allowIncomplete: true });
   const entries: ListEntry[] = [];
   for await (const entry of listing) if (!entry.directory) entries.push(entry);
   return { entries, incomplete: listing.incomplete };

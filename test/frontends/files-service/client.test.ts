@@ -1,5 +1,6 @@
 /** The client of Files, against a real server in this process whose messages a test can damage, hold back or cut off. */
-import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "bun:test";
+
+import { afterAll, afterEach, beforeAll, beforeEach, expect, spyOn, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -7,6 +8,7 @@ import { join } from "node:path";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import type { FilesCall, FilesFrontEnd, FilesMethod } from "../../../src/adapters/transport/grpc/files.ts";
 import { GrpcServer } from "../../../src/adapters/transport/grpc/server.ts";
+import { SuperNodes } from "../../../src/client/cluster/super-node.ts";
 import type { Client } from "../../../src/client/connect.ts";
 import type { FileAccess } from "../../../src/client/file-access.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
@@ -306,4 +308,19 @@ test("a path of the greatest length is no directory, so that a put can store a f
   expect(await isDirectory(files, longest.slice(0, -1))).toBe(true);
   expect(await isDirectory(files, longest)).toBe(false);
   expect(await files.put(longest, small)).toMatchObject({ version: 1 });
+});
+
+test("an incomplete listing fails, unless the caller allows it", async () => {
+  const { call } = SuperNodes.prototype;
+  using _ = spyOn(SuperNodes.prototype, "call").mockImplementation(async function (...args) {
+    return { ...(await call.apply(this, args)), incomplete: "dn-2 does not answer" };
+  });
+  const known: string[] = [];
+  expect(await codeFrom(Array.fromAsync(files.list("/"), ({ path }) => known.push(path)))).toBe("LISTING_INCOMPLETE");
+  expect(known).toContain("/small");
+  // Other clients do not set `allow_incomplete`.
+  const codec = codecOf("ListFilesRequest");
+  const plain = codec.encode({ ...codec.decode(new Uint8Array()), path: "/" });
+  tamper = (stream) => ({ receive: async () => (await stream.receive()) && Buffer.from(plain) });
+  expect(await codeFrom(Array.fromAsync(files.list("/", { allowIncomplete: true })))).toBe("LISTING_INCOMPLETE");
 });

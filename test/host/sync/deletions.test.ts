@@ -8,7 +8,7 @@ import { SyncCommand } from "../../../src/cli/commands/files/sync.ts";
 import * as stderr from "../../../src/cli/output/stderr.ts";
 import { notArrived } from "../../../src/client/files/preconditions.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
-import { INLINE_BYTES_MAX } from "../../../src/core/limits.ts";
+import { INLINE_BYTES_MAX, LIST_PAGE_MAX } from "../../../src/core/limits.ts";
 import { ClusterSide } from "../../../src/host/sync/cluster-side.ts";
 import { extras } from "../../../src/host/sync/extras.ts";
 import { LocalSide } from "../../../src/host/sync/local-side.ts";
@@ -145,13 +145,22 @@ test("the root of the target stays, although the source has no marker of its own
 });
 
 test.each([
-  ["for the copy", 1, stored, undefined],
-  ["in which the target's files are looked up", 2, stored, "CLUSTER_WAITING"],
-  ["that is read last before local files are deleted", 3, local, "CLUSTER_WAITING"],
+  ["for the copy", 1, stored, "LISTING_INCOMPLETE"],
+  ["that is read last before local files are deleted", 3, local, "LISTING_INCOMPLETE"],
 ])("nothing is deleted if the source's listing %s is incomplete", async (_, number, targetWith, code) => {
   const [source, target] = [await stored("a"), await targetWith("old")];
   spoilListing(source.root, number);
   expect([(await sync(source, target, "--delete")).code, await target.names()]).toEqual([code, ["a", "old"]]);
+});
+
+test("a file that an incomplete listing lacks is looked up at its replicas, and so is not deleted", async () => {
+  const [source, target] = [await stored("a"), await stored("a", "old")];
+  const list = s3.client.list.bind(s3.client);
+  spyOn(s3.client, "list").mockImplementation((path, options) => {
+    if (path !== source.root || options.limit !== LIST_PAGE_MAX) return list(path, options);
+    return Object.assign(list("/nothing", options), { incomplete: "a DataNode is down" });
+  });
+  expect([(await sync(source, target, "--delete")).code, await target.names()]).toEqual([undefined, ["a"]]);
 });
 
 test("nothing is deleted if a move from MinIO has left an object of the source out", async () => {

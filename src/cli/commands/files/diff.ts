@@ -23,7 +23,7 @@ import { type Location, parseLocation } from "../../locations/clusters.ts";
 import { followLinks } from "../../locations/links.ts";
 import { onVersion, type TypedFile } from "../../locations/typed-files.ts";
 import { BatchReport } from "../../output/batch-report.ts";
-import { type Output, sayIncomplete } from "../../output/output.ts";
+import type { Output } from "../../output/output.ts";
 
 /** Larger files are compared, but their lines are not shown. */
 const TEXT_BYTES_MAX = 16 * 2 ** 20;
@@ -116,7 +116,6 @@ export class DiffCommand extends ClientCommand {
       },
     );
     this.#sayLacks(output);
-    for (const side of [a, b]) sayIncomplete(output, side);
     report.finish();
     return found === 0 ? Exit.DONE : Exit.VIOLATION;
   }

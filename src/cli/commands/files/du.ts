@@ -1,5 +1,6 @@
 import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
+import { listingFailure } from "../../../client/files/incomplete.ts";
 import { type Exit, ignoreFailure } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { parseDirectoryPath, ROOT, typedName } from "../../../core/base/path.ts";
@@ -14,7 +15,7 @@ import { ClientCommand } from "../../base/base-command.ts";
 import { compatibilityFlag } from "../../flags/options.ts";
 import { expandPatterns, typedItems } from "../../locations/patterns.ts";
 import { forEachItem } from "../../output/batch-report.ts";
-import { type Output, sayIncomplete, table } from "../../output/output.ts";
+import { type Output, table } from "../../output/output.ts";
 
 /** The SuperNode computes these sizes from the number of copies. The others are measured on the disks. */
 const COUNTED_AS_COPIES: readonly string[] = ["old-versions", "trash", "moved"];
@@ -78,8 +79,8 @@ export class DuCommand extends ClientCommand {
     const pastBytes = sizes.oldVersionBytes + sizes.trashBytes + sizes.movedBytes;
     // During an outage, reading the settings would only wait for timeouts.
     const keptBytes = pastBytes > 0 && incomplete === "" ? await bytesUnderKeep(client, buckets, path) : 0;
-    sayIncomplete(output, { incomplete });
-    if (files === 0 && !this.reclaimable) await refuseMissing(client, path);
+    output.failLater(listingFailure(path, usage));
+    if (files === 0 && incomplete === "" && !this.reclaimable) await refuseMissing(client, path);
     const diskBytes = Math.round(share * storedBytes);
     const stored =
       share === 1

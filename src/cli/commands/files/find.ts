@@ -12,7 +12,7 @@ import { refuseMissing } from "../../../host/sync/existence.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { parseMoment } from "../../flags/at-flag.ts";
 import { entryRow, typeOf } from "../../output/file-rows.ts";
-import { type Output, sayIncomplete } from "../../output/output.ts";
+import type { Output } from "../../output/output.ts";
 
 type Condition = (entry: ListEntry) => boolean;
 
@@ -45,17 +45,15 @@ export class FindCommand extends ClientCommand {
     const conditions = this.#conditions();
     if (this.name !== undefined) warnOfPattern(output, this.name, directory);
     return await this.withClient(async (client) => {
-      const listing = client.list(directory, { recursive: true });
       let looked = 0;
       let found = 0;
-      for await (const entry of listing) {
+      for await (const entry of client.list(directory, { recursive: true })) {
         looked += 1;
         if (!conditions.every((holds) => holds(entry))) continue;
         output.row(entryRow(entry), this.long ? lineOf(entry, ENTRY_COLUMNS) : formatEntryPath(entry));
         found += 1;
         if (found % 100 === 0) await output.drained();
       }
-      sayIncomplete(output, listing);
       if (looked === 0) await refuseMissing(client, directory);
       return Exit.DONE;
     });

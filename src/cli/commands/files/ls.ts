@@ -1,6 +1,7 @@
 import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
 import { asDirect, type FileAccess } from "../../../client/file-access.ts";
+import { refuseIncomplete } from "../../../client/files/incomplete.ts";
 import type { CopyState, NodeEntry } from "../../../client/files/node-copies.ts";
 import { missingThen } from "../../../client/files/past.ts";
 import type { ListOptions, WatchEvent } from "../../../client/types.ts";
@@ -25,7 +26,7 @@ import { expandPatterns, typedItems } from "../../locations/patterns.ts";
 import { BatchReport, forEachItem } from "../../output/batch-report.ts";
 import { entryRow } from "../../output/file-rows.ts";
 import { type Row, show } from "../../output/live.ts";
-import { type Output, sayIncomplete } from "../../output/output.ts";
+import type { Output } from "../../output/output.ts";
 import { hasScreen } from "../../output/screen.ts";
 
 /** The most entries to list for a full-screen view. No screen has more lines, so a large directory need not be listed fully. */
@@ -47,8 +48,8 @@ export class LsCommand extends ClientCommand {
   static override usage = Command.Usage({
     details: `
       Lists files and directories under each DIR (default: /), in byte order of their paths. The list contains every file whose
-      upload finished before the listing began. If the SuperNode cannot guarantee that, a warning on stderr says what may be
-      missing.
+      upload finished before the listing began. If the SuperNode cannot guarantee that, the command lists what is known, says
+      what may be missing, and exits with 5.
 
       Without -r, a pattern for several levels skips directories that exist only through their contents, unless it ends with /.
 
@@ -127,6 +128,7 @@ export class LsCommand extends ClientCommand {
       limit: this.limit === undefined ? undefined : parseCount(this.limit, "--limit", 1),
       after: this.after === undefined ? undefined : parseName(this.after),
       eventual: parseConsistency(this.consistency) === "eventual",
+      allowIncomplete: true, // what is known is sorted and printed before the command fails
     };
   }
 
@@ -135,7 +137,7 @@ export class LsCommand extends ClientCommand {
     const copies = this.node === undefined ? undefined : copiesOn(client, this.node, listing, entries);
     const listed = await this.#print(output, copies ?? entries);
     if (copies !== undefined) await this.#sayUnconfirmed(output, copies, listed);
-    sayIncomplete(output, listing);
+    refuseIncomplete(prefix, listing);
     if (options.eventual)
       output.notice(`this listing may be ${listing.ageMs === undefined ? "outdated" : `${formatDuration(listing.ageMs)} old`}`);
     if (listed === 0 && options.after === undefined) await refuseMissing(client, prefix);
@@ -202,7 +204,7 @@ export class LsCommand extends ClientCommand {
   async #listPast(client: Client, output: Output, prefix: Path, moment: Moment, options: ListOptions): Promise<void> {
     const report = new BatchReport(output);
     let isEmpty = true;
-    const listing = client.past(prefix, moment.atMs);
+    const listing = client.past(prefix, moment.atMs, { allowIncomplete: true });
     const then = async function* (): AsyncIterable<ListEntry> {
       for await (const { path, past, isDropped, isUncertain } of listing) {
         isEmpty &&= past === undefined;
@@ -214,7 +216,7 @@ export class LsCommand extends ClientCommand {
     const { after = "", limit } = options;
     const entries = entriesAfter(after, this.recursive ? then() : direct(prefix, then()));
     await this.#print(output, this.newestFirst ? newest(entries, limit) : firstOf(entries, limit));
-    sayIncomplete(output, listing);
+    refuseIncomplete(prefix, listing);
     report.finish();
     if (isEmpty && prefix !== ROOT) throw missingThen(prefix, false);
   }

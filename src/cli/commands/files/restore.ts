@@ -1,5 +1,6 @@
 import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
+import { listingFailure } from "../../../client/files/incomplete.ts";
 import { codeOf, type Exit, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { ifFound } from "../../../core/base/if-found.ts";
@@ -17,7 +18,7 @@ import { type Candidate, candidatesOf, expandPatterns, typedItems } from "../../
 import { sweptByPaths } from "../../locations/top-directory.ts";
 import { onVersion, type TypedFile } from "../../locations/typed-files.ts";
 import { BatchReport, forEachItem, manyAtOnce } from "../../output/batch-report.ts";
-import { type Output, sayIncomplete } from "../../output/output.ts";
+import type { Output } from "../../output/output.ts";
 import { attemptAny, previewRestore, Rollback, sayRestored } from "../../transfers/roll-back.ts";
 
 const FOR_DIRECTORIES = "use -r to restore everything below it";
@@ -152,7 +153,7 @@ async function restoreTrash(
   restoreOne: RestoreOne,
 ): Promise<void> {
   const takesMoved = withMoved || (await hasOnlyOldNames(client, directory));
-  const trash = client.trash(directory, { withMoved: true });
+  const trash = client.trash(directory, { withMoved: true, allowIncomplete: true });
   let skipped = 0;
   async function* chosen(): AsyncIterable<ListEntry> {
     for await (const entry of trash) {
@@ -161,14 +162,16 @@ async function restoreTrash(
     }
   }
   await manyAtOnce(output, directory, chosen(), ({ path }) => attemptAny(report, path, () => restoreOne({ path, version: 0 })));
-  sayIncomplete(output, trash);
+  output.failLater(listingFailure(directory, trash));
   if (skipped > 0) output.notice(`skipped the old names of moved files (${formatCount(skipped)}); add --moved to restore them`);
-  if (report.isEmpty) throw new QdfsError("NOT_FOUND", `no deleted file below ${directory} is kept`, { path: directory });
+  if (report.isEmpty && trash.incomplete === "")
+    throw new QdfsError("NOT_FOUND", `no deleted file below ${directory} is kept`, { path: directory });
 }
 
 /** Whoever names a directory that has neither files nor a trash can only mean what was moved out of it. */
 async function hasOnlyOldNames(client: Client, directory: Path): Promise<boolean> {
-  for (const listing of [client.trash(directory, { limit: 1 }), client.list(directory, { recursive: true, limit: 1 })])
+  const first = { recursive: true, limit: 1, allowIncomplete: true };
+  for (const listing of [client.trash(directory, first), client.list(directory, first)])
     if (((await ifFound(Array.fromAsync(listing))) ?? []).length > 0 || listing.incomplete !== "") return false;
   return true;
 }

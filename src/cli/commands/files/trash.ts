@@ -5,7 +5,7 @@ import { lineOf } from "../../../core/base/table.ts";
 import { isoTime, parseCount } from "../../../core/base/units.ts";
 import { TRASH_COLUMNS } from "../../../core/views/files.ts";
 import { ClientCommand } from "../../base/base-command.ts";
-import { type Output, sayIncomplete } from "../../output/output.ts";
+import type { Output } from "../../output/output.ts";
 
 export class TrashCommand extends ClientCommand {
   static override paths = [["trash"]];
@@ -32,8 +32,7 @@ export class TrashCommand extends ClientCommand {
     const limit = this.limit === undefined ? undefined : parseCount(this.limit, "--limit", 1);
     return await this.withClient(async (client) => {
       let listed = 0;
-      const listing = client.trash(prefix, { limit, withMoved: this.moved });
-      for await (const entry of listing) {
+      for await (const entry of client.trash(prefix, { limit, withMoved: this.moved })) {
         const { path, version, sizeBytes, modifiedAtMs, writtenAtMs, by } = entry;
         const row = {
           path,
@@ -49,7 +48,6 @@ export class TrashCommand extends ClientCommand {
         listed += 1;
         if (listed % 100 === 0) await output.drained();
       }
-      sayIncomplete(output, listing);
       return Exit.DONE;
     });
   }

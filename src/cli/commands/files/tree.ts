@@ -1,4 +1,5 @@
 import { Command, Option } from "clipanion";
+import { refuseIncomplete } from "../../../client/files/incomplete.ts";
 import { Exit } from "../../../core/base/errors.ts";
 import { isPlain, parseDirectoryPath, typedName } from "../../../core/base/path.ts";
 import { isMarker } from "../../../core/base/register-name.ts";
@@ -7,7 +8,7 @@ import { oneLine } from "../../../core/base/text.ts";
 import { formatFiles, formatSize, parseCount } from "../../../core/base/units.ts";
 import { refuseMissing } from "../../../host/sync/existence.ts";
 import { ClientCommand } from "../../base/base-command.ts";
-import { type Output, sayIncomplete } from "../../output/output.ts";
+import type { Output } from "../../output/output.ts";
 
 /** A file or directory, with everything below it. */
 interface Branch {
@@ -33,7 +34,7 @@ export class TreeCommand extends ClientCommand {
     const depth = this.depth === undefined ? Number.POSITIVE_INFINITY : parseCount(this.depth, "--depth", 1);
     return await this.withClient(async (client) => {
       const top = branch(true);
-      const listing = client.list(directory, { recursive: true });
+      const listing = client.list(directory, { recursive: true, allowIncomplete: true });
       for await (const { path, sizeBytes } of listing) {
         const isFile = !isMarker(path);
         const segments = segmentsBelow(directory, path);
@@ -49,7 +50,7 @@ export class TreeCommand extends ClientCommand {
       }
       if (top.below.size === 0) await refuseMissing(client, directory);
       print(output, directory, typedName(directory), top, ["", ""]);
-      sayIncomplete(output, listing);
+      refuseIncomplete(directory, listing);
       return Exit.DONE;
     });
   }

@@ -1,6 +1,7 @@
 import { Command, Option } from "clipanion";
 import { nodeUnreachable } from "../../../client/admin/maintenance.ts";
 import type { Client, NodeRepair } from "../../../client/connect.ts";
+import { listingFailure } from "../../../client/files/incomplete.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { worseOf } from "../../../core/base/failure.ts";
 import { type NodeNumber, nodeName, type Path } from "../../../core/base/ids.ts";
@@ -11,7 +12,7 @@ import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { nodesFor } from "../../flags/node-flag.ts";
 import { formatFinding } from "../../output/format-finding.ts";
-import { type Output, sayIncomplete } from "../../output/output.ts";
+import type { Output } from "../../output/output.ts";
 import { startProgress } from "../../output/progress.ts";
 
 /** Files in one request to a DataNode. */
@@ -125,7 +126,8 @@ export class RepairCommand extends ClientCommand {
 
 async function* batches(client: Client, output: Output, node: NodeNumber): AsyncGenerator<readonly Path[]> {
   let batch: Path[] = [];
-  for (const listing of [client.list("/", { recursive: true, node }), client.trash("/", { node })]) {
+  const options = { recursive: true, node, allowIncomplete: true };
+  for (const listing of [client.list("/", options), client.trash("/", options)]) {
     for await (const { path, directory } of listing) {
       if (directory) continue;
       batch.push(path);
@@ -133,7 +135,7 @@ async function* batches(client: Client, output: Output, node: NodeNumber): Async
       yield batch;
       batch = [];
     }
-    sayIncomplete(output, listing);
+    output.failLater(listingFailure("/", listing));
   }
   if (batch.length > 0) yield batch;
 }

@@ -31,7 +31,7 @@ import { newestMap } from "../../administration/newest-map.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { watchFlag } from "../../flags/options.ts";
 import { type Row, show } from "../../output/live.ts";
-import { type Output, sayIncomplete, table } from "../../output/output.ts";
+import { type Output, table } from "../../output/output.ts";
 
 const LEGEND = `
 map version  counts the changes of the cluster's members and settings
@@ -89,7 +89,6 @@ export class StatusCommand extends ClientCommand {
     return await this.withClient(async (client) => {
       const read = async () => {
         const status = await client.status({ partitions: true, eventual: this.watch, workers: this.workers });
-        if (!this.watch) sayIncomplete(output, status); // it is among the alarms, too
         const map = await newestMap(client, status);
         const mirrors = await mirrorsIfAny(client, status);
         const disks = diskFindings({ map, diskProblems: await askForDiskProblems(map) });

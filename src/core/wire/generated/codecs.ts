@@ -6125,7 +6125,7 @@ function writeFileInfo(w: DirectWriter, m: Message): void {
   if (m.headers != null) for (const key in m.headers) w.uint32(114).fork().uint32(10).string(key).uint32(18).string(m.headers[key]).ldelim();
 }
 function readListFilesRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { path: "", recursive: false, datanode: "", eventual: false, limit: 0, after: "", describeCluster: false, checkTrash: false, leftOut: false, reachMs: 0 };
+  const m: Message = { path: "", recursive: false, datanode: "", eventual: false, limit: 0, after: "", describeCluster: false, checkTrash: false, leftOut: false, reachMs: 0, allowIncomplete: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -6139,6 +6139,7 @@ function readListFilesRequest(r: StrictReader, outer: number): Message {
       case 64: m.checkTrash = r.bool(); break;
       case 72: m.leftOut = r.bool(); break;
       case 80: m.reachMs = r.uint32(); break;
+      case 88: m.allowIncomplete = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -6156,6 +6157,7 @@ function writeListFilesRequest(w: DirectWriter, m: Message): void {
   if (m.checkTrash != null) w.uint32(64).bool(m.checkTrash);
   if (m.leftOut != null) w.uint32(72).bool(m.leftOut);
   if (m.reachMs != null) w.uint32(80).uint32(m.reachMs);
+  if (m.allowIncomplete != null) w.uint32(88).bool(m.allowIncomplete);
 }
 function readListFilesReply(r: StrictReader, outer: number): Message {
   const m: Message = { entries: [], nextAfter: "", incomplete: "", unconfirmed: "", ageMs: 0, cluster: null, inTrash: false, leftOut: [] };

@@ -38,7 +38,7 @@ export interface Page {
 export async function folder(request: UncheckedRequest, path: string, { after, limit }: Page): Promise<Folder> {
   if (path === ROOT && !request.rights.isOperator) return await bucketsAsFolder(request, "");
   const { client } = await request.permit(onFolder("ListBucket", path));
-  const listing = client.list(path, { after, limit: limit + 1 });
+  const listing = client.list(path, { after, limit: limit + 1, allowIncomplete: true });
   const found = await Array.fromAsync(listing);
   const entries = permittedEntries(request, listing, found.slice(0, limit)).map(shownEntry);
   return { entries, next: found.length > limit ? (entries.at(-1)?.path ?? "") : "", incomplete: listing.incomplete };

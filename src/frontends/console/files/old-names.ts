@@ -3,7 +3,6 @@
 import type { Client } from "../../../client/client.ts";
 import type { FileVersion } from "../../../client/types.ts";
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
-import { QdfsError } from "../../../core/base/errors.ts";
 import { ROOT } from "../../../core/base/path.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
 import { moveOf } from "../../../core/wire/rename-record.ts";
@@ -41,20 +40,17 @@ export class OldNames {
   }
 }
 
-/** @throws QdfsError QUORUM_UNAVAILABLE if some may be missing */
+/** @throws QdfsError LISTING_INCOMPLETE */
 async function movesIn(client: Client): Promise<ReadonlyMap<string, readonly { path: string; version: number }[]>> {
   const moves: { fileId: string; path: string; version: number }[] = [];
   for (const prefix of client.grant?.prefixes ?? [ROOT]) {
-    const listed = client.trash(prefix, { withMoved: true });
     const paths: string[] = [];
-    for await (const { path, moved } of listed) if (moved) paths.push(path);
+    for await (const { path, moved } of client.trash(prefix, { withMoved: true })) if (moved) paths.push(path);
     await forEachConcurrently(paths, FILES_IN_FLIGHT, async (path) => {
       const [end] = await keptVersions({ client }, path, { limit: 1 });
       const move = end && moveOf(end);
       if (end && move) moves.push({ fileId: move.fileId, path, version: end.version });
     });
-    if (listed.incomplete)
-      throw new QdfsError("QUORUM_UNAVAILABLE", `its former names cannot be found now: ${listed.incomplete}`);
   }
   return Map.groupBy(moves, ({ fileId }) => fileId);
 }

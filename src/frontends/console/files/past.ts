@@ -95,7 +95,7 @@ export async function pastFolder(unchecked: UncheckedRequest, folder: string, at
 async function pastEntry(request: PastRequest, { name, group, deleted, writtenAtMs }: NameEntry): Promise<Entry | undefined> {
   const { client, atMs } = request;
   if (!group) return deleted && writtenAtMs <= atMs ? undefined : await visibleEntry(request, await client.pastFile(name, atMs));
-  const below = client.past(unmarked(name), atMs);
+  const below = client.past(unmarked(name), atMs, { allowIncomplete: true });
   for await (const file of below) {
     stopIfAbandoned(request);
     if (file.path.startsWith(name) && (await visibleEntry(request, file)) !== undefined)

@@ -43,7 +43,11 @@ export class TrashListing {
     for (const folder of this.#folders) {
       const request = await this.#request.permit(toListTrash(folder));
       if (!rights.isOperator && !(await maySeeDeleted(request, folder))) continue;
-      const listed = request.client.trash(folder, { after, withMoved: rights.isOperator && query.has("withMoved") });
+      const listed = request.client.trash(folder, {
+        after,
+        allowIncomplete: true,
+        withMoved: rights.isOperator && query.has("withMoved"),
+      });
       try {
         for await (const entry of listed) {
           if (signal.aborted) return;

@@ -21,7 +21,8 @@ export function benchTargetOf(client: Client, requestQuorum?: RequestQuorum): Be
       const { version, node, bytes } = await client.read(path, reading);
       return { version: version.version, node, bytes };
     },
-    countHeld: (node, stopped) => countHeld(client.copiesOn(node, client.list(ROOT, { recursive: true, node })), stopped),
+    countHeld: (node, stopped) =>
+      countHeld(client.copiesOn(node, client.list(ROOT, { recursive: true, allowIncomplete: true, node })), stopped),
     emptyTrash: (directory) => emptyTrash(client, directory),
     // Uses the map, not the SuperNode's status, so that a bench of puts and gets works without the SuperNode.
     describe: async () => {
@@ -49,7 +50,7 @@ export function grpcTargetOf(files: FileAccess, requestQuorum?: RequestQuorum): 
       const { version, node, body } = await files.get(path, reading);
       return { version: version.version, node: node || "unknown", bytes: Buffer.concat(await Array.fromAsync(body)) };
     },
-    countHeld: (node, stopped) => countHeld(files.list(ROOT, { recursive: true, node }), stopped),
+    countHeld: (node, stopped) => countHeld(files.list(ROOT, { recursive: true, allowIncomplete: true, node }), stopped),
     emptyTrash: async () => "--grpc cannot empty it",
     describe: async () => {
       const cluster = await files.describeCluster?.();
@@ -71,7 +72,7 @@ function sharedOperations(files: FileAccess, quorum: RequestQuorum | undefined):
       files.put(path, bytes, precondition ? { ...writing, ...conditionOf(precondition) } : writing),
     remove: (path) => files.remove(path),
     list: async (directory, node, each) => {
-      const listing = files.list(directory, { recursive: true, ...(node === null ? {} : { node }) });
+      const listing = files.list(directory, { recursive: true, allowIncomplete: true, ...(node === null ? {} : { node }) });
       for await (const entry of listing) if (!entry.directory) each(entry.path, entry.version);
       return listing.incomplete === "";
     },
