@@ -381,10 +381,17 @@ export interface PinnedBytes {
   sendTo(socket: number, bytesMax: number): number;
   /** Takes as many bytes as fit into `target`, and returns that part of it. */
   copyTo(target: Uint8Array): Uint8Array;
-  /** Whether a file was changed in place after the verification. That also changes bytes which a socket has not sent yet. */
-  hasChanged(): boolean;
-  /** Drops the bytes that are left. */
+  /** Takes over the files from which the bytes come. The caller must close them, even after `release`. */
+  takeFiles(): PinnedFiles;
+  /** Drops the bytes that are left, and closes the files unless they were taken. */
   release(): void;
+}
+
+/** The files behind pinned bytes. They are open, so it does not matter whether they are moved, replaced or deleted. */
+export interface PinnedFiles {
+  /** Whether one was changed in place after the verification. That also changes bytes which a socket has not sent yet. */
+  haveChanged(): boolean;
+  close(): void;
 }
 
 /** Verifies a chunk, and pins its bytes start … end (inclusive). Undefined: it is damaged, or has to be copied instead. */

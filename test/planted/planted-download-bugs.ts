@@ -6,10 +6,12 @@ const CACHED_DOWNLOADS = "test/client/cached-downloads.test.ts";
 export const DOWNLOAD_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/adapters/storage/files/pinned-read.ts", "test/adapters/storage/pinned-read.test.ts", [
     ["pinned pages are not verified (I10)", "0, sizeBytes)) === checksum", "0, sizeBytes)) !== String(checksum.length)"],
-    ["pinning waits for the disk", ".includes(0) &&", ".includes(2) &&"],
+    ["pinning waits for the disk", ".includes(0)", ".includes(2)"],
     ["a file is mapped while it can be truncated", "fcntl(file, F_SETLEASE, F_RDLCK) === 0", "F_SETLEASE > F_RDLCK"],
     ["the pipes of a damaged chunk stay open", "if (!isIntact) pinned.release();", ""],
     ["the number of pipes is unlimited", "> this.#pipesMax", "> 2 * this.#pipesMax"],
+    ["the number of open files is unlimited", "> FILES_MAX", "> 2 * FILES_MAX"],
+    ["a writer waits for a download's lease", "fcntl(file, F_SETLEASE, F_UNLCK)", "fcntl(file, F_SETSIG, F_UNLCK)"],
     ["each gateway may take all pipes", "PIPES_MAX / gatewayCount", "PIPES_MAX"],
     ["the bytes before a range can be evicted during its verification", "around.fill(file, 0, from) && ", ""],
     ["the bytes behind a range can be evicted during its verification", " && around.fill(file, to, mappedBytes)", ""],
@@ -23,6 +25,10 @@ export const DOWNLOAD_BUGS: readonly UnitTestBug[] = [
     ["files are checked before their bytes have left", 'limitSocketBuffer(socket, "unsent", 1);', ""],
     ["a slow reader keeps its slot for copied bytes", "slot.endByte ??=", "slot.endByte ="],
     ["a socket is closed with pinned bytes in it", "pauseMs = 1; this.#holdsPages(socket);", "pauseMs = 1; false;"],
+  ]),
+  ...disabledGuards("src/adapters/storage/files/pinned-read.ts", "test/adapters/transport/send-pinned.test.ts", [
+    ["a deletion hides that a file was overwritten", " || now.mtimeMs !== then.mtimeMs", ""],
+    ["a deletion ends a download", "now.nlink >= then.nlink && ", ""],
   ]),
   ...disabledGuards("src/client/chunks/download-window.ts", CACHED_DOWNLOADS, [
     ["a slow reader keeps its pipes", "after(SLOW_READER_MS, () => this.#unpin())", "after(SLOW_READER_MS, () => {})"],

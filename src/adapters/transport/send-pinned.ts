@@ -6,7 +6,7 @@ import type { ServerResponse } from "node:http";
 import { QdfsError } from "../../core/base/errors.ts";
 import { isLoopback } from "../../core/base/units.ts";
 import { KIB, MIB } from "../../core/limits.ts";
-import type { PinChunk, PinnedBytes, Timers } from "../../core/ports.ts";
+import type { PinChunk, PinnedBytes, PinnedFiles, Timers } from "../../core/ports.ts";
 import { descriptorOf, hasTransmittedAll, limitSocketBuffer, sendQueueOf, unlimitSocketBuffer, useReno } from "./descriptors.ts";
 
 /** The runtime collects smaller writes, and calls back before it has passed them to the kernel. */
@@ -64,7 +64,8 @@ export class PinningResponses {
    * kernel would keep them for minutes in a closed socket, where they cannot be counted.
    */
   async beforeEnd({ socket, req }: ServerResponse, timers: Timers): Promise<void> {
-    if (socket === null || (req.httpVersion !== "1.0" && !/close/i.test(req.headers.connection ?? ""))) return;
+    if (socket === null) return;
+    if (!socket.readableEnded && req.httpVersion !== "1.0" && !/close/i.test(req.headers.connection ?? "")) return;
     for (let pauseMs = 1; this.#holdsPages(socket); pauseMs = Math.min(2 * pauseMs, POLL_MS_MAX))
       await new Promise<void>((resolve) => timers.after(pauseMs, resolve));
   }
@@ -100,7 +101,7 @@ export class BodySender {
   /** The bytes of the body that have been neither sent nor put into the tail. */
   #leftBytes: number;
   /** The pinned pieces whose files have not been checked, each with the number of bytes that follow it. */
-  #unchecked: { readonly pinned: PinnedBytes; readonly followingBytes: number }[] = [];
+  #unchecked: { readonly files: PinnedFiles; readonly followingBytes: number }[] = [];
   #tail: Uint8Array | undefined;
 
   /** `onSent` is told of all bytes, and whether they were sent without a copy. */
@@ -110,8 +111,18 @@ export class BodySender {
     this.#onSent = onSent;
   }
 
-  /** Resolves when `bytes` may be overwritten. */
+  /** Closes the files of the pieces that were not checked. Call it when the body has been sent, or will not be. */
+  close(): void {
+    for (const { files } of this.#unchecked.splice(0)) files.close();
+  }
+
+  /** Resolves when `bytes` may be overwritten. @throws QdfsError CORRUPT if the file of an earlier piece has changed */
   sendCopy(bytes: Uint8Array): Promise<void> {
+    this.#checkAcknowledged();
+    return this.#copy(bytes);
+  }
+
+  #copy(bytes: Uint8Array): Promise<void> {
     const now = this.#unchecked.length === 0 ? bytes : bytes.subarray(0, this.#bytesBeforeTail);
     this.#leftBytes -= now.length;
     if (now.length < bytes.length) {
@@ -128,12 +139,11 @@ export class BodySender {
    */
   async sendPinned(pinned: PinnedBytes): Promise<void> {
     const response = this.#response;
-    if (this.#unchecked.length > 0 && response.socket !== null)
-      this.#check((sendQueueOf(response.socket)?.queuedBytes ?? Infinity) + FLUSHING_BYTES);
-    this.#unchecked.push({ pinned, followingBytes: this.#leftBytes - pinned.leftBytes });
+    this.#checkAcknowledged();
+    this.#unchecked.push({ files: pinned.takeFiles(), followingBytes: this.#leftBytes - pinned.leftBytes });
     const buffer = Buffer.allocUnsafeSlow(FLUSHING_BYTES);
     while (pinned.leftBytes > 0 && this.#bytesBeforeTail > 0 && !response.destroyed) {
-      await this.sendCopy(pinned.copyTo(buffer));
+      await this.#copy(pinned.copyTo(buffer));
       const descriptor = plainDescriptorOf(response);
       if (descriptor === undefined || response.writableLength > 0 || this.#bytesBeforeTail === 0) continue;
       const sentBytes = pinned.sendTo(descriptor, this.#bytesBeforeTail);
@@ -171,11 +181,18 @@ export class BodySender {
     return Math.max(0, this.#leftBytes - TAIL_BYTES);
   }
 
+  #checkAcknowledged(): void {
+    const { socket } = this.#response;
+    if (this.#unchecked.length === 0 || socket === null || this.#tail !== undefined) return;
+    this.#check((sendQueueOf(socket)?.queuedBytes ?? Infinity) + FLUSHING_BYTES);
+  }
+
   /** Checks and forgets the pieces that lie before the last `queuedBytes`. */
   #check(queuedBytes: number): void {
-    this.#unchecked = this.#unchecked.filter(({ pinned, followingBytes }) => {
+    this.#unchecked = this.#unchecked.filter(({ files, followingBytes }) => {
       if (followingBytes - this.#leftBytes < queuedBytes) return true;
-      if (pinned.hasChanged()) throw new QdfsError("CORRUPT", "another program changed the file of a chunk while it was sent");
+      if (files.haveChanged()) throw new QdfsError("CORRUPT", "the file of a chunk was changed while it was sent");
+      files.close();
       return false;
     });
   }

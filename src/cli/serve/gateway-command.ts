@@ -49,6 +49,9 @@ export abstract class GatewayCommand extends ServiceCommand {
   readonly publicMetrics = Option.Boolean("--public-metrics", false, {
     description: "let everybody read /minio/v2/metrics/cluster (default: it needs a bearer token, such as QDFS_METRICS_TOKEN)",
   });
+  readonly noZeroCopy = Option.Boolean("--no-zero-copy", false, {
+    description: "copy every download instead of sending it from the page cache, which costs more CPU time",
+  });
   readonly accessLog = accessLogOptions.accessLog();
   readonly accessLogSize = accessLogOptions.accessLogSize();
   readonly webhook = webhookOption();
@@ -73,6 +76,7 @@ export type GatewaySettings = Pick<
   | "providers"
   | "metricsAccess"
   | "accessLog"
+  | "noZeroCopy"
 >;
 
 /** @throws QdfsError BAD_USAGE */
@@ -88,6 +92,7 @@ export function gatewaySettingsOf({
   publicMetrics,
   accessLog,
   accessLogSize,
+  noZeroCopy,
   serverDefaults = false,
 }: GatewayFlags): GatewaySettings {
   if ((tlsCert === undefined) !== (tlsKey === undefined))
@@ -103,6 +108,7 @@ export function gatewaySettingsOf({
     webhooks: webhooksOf(webhook),
     providers: oidc === undefined ? [] : providersInFile(oidc),
     accessLog: accessLogOf({ accessLog, accessLogSize }),
+    noZeroCopy,
     metricsAccess: { isPublic: publicMetrics, token: metricsToken() },
   };
 }

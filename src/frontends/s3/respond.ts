@@ -172,21 +172,25 @@ async function send(
     if (record !== undefined) record.sentBytes += sentBytes;
   };
   const sender = new BodySender(response, sizeBytes, count);
-  for await (const piece of body) {
-    if (response.destroyed) return;
+  try {
+    for await (const piece of body) {
+      if (response.destroyed) return;
+      socket.setWriting(true);
+      // The piece's memory is reused as soon as the loop continues, so it must be copied or sent first.
+      if (!(piece instanceof Uint8Array)) await sender.sendPinned(piece);
+      else if (piece.length === sizeBytes && sizeBytes <= SMALL_BODY_BYTES) {
+        count(piece.length);
+        response.end(Buffer.from(piece));
+      } else await sender.sendCopy(piece);
+      socket.setWriting(false);
+    }
+    socket.liftLimits();
     socket.setWriting(true);
-    // The piece's memory is reused as soon as the loop continues, so it must be copied or sent first.
-    if (!(piece instanceof Uint8Array)) await sender.sendPinned(piece);
-    else if (piece.length === sizeBytes && sizeBytes <= SMALL_BODY_BYTES) {
-      count(piece.length);
-      response.end(Buffer.from(piece));
-    } else await sender.sendCopy(piece);
-    socket.setWriting(false);
+    if (response.writableEnded) return;
+    await sender.finish();
+  } finally {
+    sender.close();
   }
-  socket.liftLimits();
-  socket.setWriting(true);
-  if (response.writableEnded) return;
-  await sender.finish();
   await beforeEnd();
   response.end();
 }

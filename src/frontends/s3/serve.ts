@@ -117,6 +117,8 @@ export interface S3Options {
   readonly accessLog?: AccessLogOptions | undefined;
   /** The on-disk cache for chunks that were read. */
   readonly cache?: CacheOptions | undefined;
+  /** Downloads are always copied, and never sent from the page cache. */
+  readonly noZeroCopy?: boolean | undefined;
   /** The data directory of a DataNode on this machine. If the cluster has no other, the gateway uses its chunk files directly. */
   readonly nodeDirectory?: string | undefined;
   /** Where slow uploads keep their unfinished chunks if the directory for temporary files cannot be used. */
@@ -251,7 +253,9 @@ class S3Listener {
   readonly #options: S3Options;
   readonly #parts: AssembledGateway;
   readonly #meter = new RequestMeter();
-  readonly #pinning = new PinningResponses(() => chunkPinner(this.#options.siblings?.count));
+  readonly #pinning = new PinningResponses(() =>
+    this.#options.noZeroCopy ? undefined : chunkPinner(this.#options.siblings?.count),
+  );
   readonly #responses = new OpenResponses();
   #reporter: PortReporter | undefined;
   readonly #mirrors: MirrorMetrics;

@@ -1,8 +1,8 @@
 /** Chunks that are verified in the page cache, and held there by pipes. */
 import { describe, expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
-import { closeSync, openSync, readFileSync, rmSync, statSync, truncateSync, utimesSync } from "node:fs";
-import { chunkPinner, PIPES_MAX } from "../../../src/adapters/storage/files/pinned-read.ts";
+import { closeSync, constants, openSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, utimesSync } from "node:fs";
+import { chunkPinner, FILES_MAX, PIPES_MAX } from "../../../src/adapters/storage/files/pinned-read.ts";
 import { MIB } from "../../../src/core/limits.ts";
 import { evictFromCache } from "../../../src/tools/bench/machine.ts";
 import { CAN_PIN, cachedChunk, flipBit, openCount } from "../../support/pinning.ts";
@@ -12,7 +12,11 @@ const temporary = temporaryDirs();
 const BYTES = randomBytes(4 * MIB);
 const LAST = BYTES.length - 1;
 const pin = chunkPinner();
-const restOf = (pinned) => Buffer.from(pinned.copyTo(new Uint8Array(BYTES.length + 1)));
+const restOf = (pinned) => {
+  const rest = Buffer.from(pinned.copyTo(new Uint8Array(BYTES.length + 1)));
+  pinned.release();
+  return rest;
+};
 
 describe.if(CAN_PIN)("on Linux", () => {
   test.each([1, 2, 8])("a chunk in %i files is pinned whole or in part, and leaves no descriptor and no mapping", (count) => {
@@ -102,6 +106,23 @@ describe.if(CAN_PIN)("on Linux", () => {
     evictFromCache(directory);
     rmSync(directory, { recursive: true });
     expect(restOf(pinned).equals(BYTES)).toBe(true);
+  });
+
+  test("files that were taken stay open after the release, but only a limited number, and without their leases", () => {
+    const pin = chunkPinner();
+    const chunk = cachedChunk(temporary(), BYTES.subarray(0, MIB), 8);
+    const before = readdirSync("/proc/self/fd").length;
+    const taken = Array.from({ length: FILES_MAX / 8 }, () => {
+      const pinned = pin(chunk, 0, MIB - 1);
+      const files = pinned.takeFiles();
+      pinned.release();
+      return files;
+    });
+    expect(pin(chunk, 0, MIB - 1)).toBeUndefined();
+    closeSync(openSync(chunk.files[0].path, constants.O_WRONLY | constants.O_NONBLOCK));
+    for (const files of taken) files.close();
+    pin(chunk, 0, MIB - 1).release();
+    expect(readdirSync("/proc/self/fd").length).toBeLessThanOrEqual(before);
   });
 
   test.each([1, 2, 8])("%i gateways share a limited number of pipes, and released ones make room", (gatewayCount) => {

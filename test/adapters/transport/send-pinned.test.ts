@@ -41,6 +41,7 @@ async function served({ tls = undefined, unsentBytesMax = 0 } = {}) {
   const answer = async (response) => {
     response.writeHead(200, { "content-length": BYTES.length });
     const sender = new BodySender(response, BYTES.length, onSent);
+    using _ = { [Symbol.dispose]: () => sender.close() };
     for (const [index, end] of ENDS.entries()) {
       const start = ENDS[index - 1] ?? 0;
       await sender.sendCopy(BYTES.subarray(start, start + WRITTEN_BYTES));
@@ -213,12 +214,19 @@ describe.if(CAN_PIN)("on Linux", () => {
     writeFileSync(`${path}.new`, "other");
     renameSync(`${path}.new`, path);
   };
+  const truncate = (path) => truncateSync(path, MIB / 2 + 100);
+  const overwrite = (path) => flipBit(path, MIB / 2);
+  const quarantine = (path) => renameSync(path, `${path}.aside`);
   test.each([
-    ["truncated", "cut off", (path) => truncateSync(path, MIB / 2 + 100)],
-    ["overwritten", "cut off", (path) => flipBit(path, MIB / 2)],
-    ["deleted", "complete", rmSync],
-    ["replaced", "complete", replace],
-  ])("if a file is %s while its pages wait in the socket, the response is %s", async (_, outcome, change) => {
+    ["truncated", "cut off", [truncate]],
+    ["overwritten", "cut off", [overwrite]],
+    ["truncated and quarantined", "cut off", [truncate, quarantine]],
+    ["overwritten, quarantined and repaired", "cut off", [overwrite, quarantine, replace]],
+    ["overwritten and replaced", "cut off", [overwrite, replace]],
+    ["overwritten and deleted", "cut off", [overwrite, rmSync]],
+    ["deleted", "complete", [rmSync]],
+    ["replaced", "complete", [replace]],
+  ])("if a file is %s while its pages wait in the socket, the response is %s", async (_, outcome, changes) => {
     const bytes = BYTES.subarray(0, MIB);
     const chunk = cachedChunk(temporary(), bytes);
     const server = createServer();
@@ -235,10 +243,11 @@ describe.if(CAN_PIN)("on Linux", () => {
     );
     await until(() => sinceLastSentMs(socket) > 100);
     expect(sendQueueOf(socket).queuedBytes).toBeGreaterThan(256 * KIB);
-    change(chunk.files[0].path);
+    for (const change of changes) change(chunk.files[0].path);
     const pieces = [];
     client.on("data", (piece) => pieces.push(piece)).resume();
     expect(await finished).toBe(outcome);
+    sender.close();
     socket.end();
     await once(client, "close");
     const all = Buffer.concat(pieces);
@@ -258,7 +267,9 @@ describe.if(CAN_PIN)("on Linux", () => {
     const [{ socket }, response] = await once(server, "request");
     const sender = new BodySender(response.writeHead(200, { "content-length": 4 * MIB }), 4 * MIB, () => {});
     for (const at of [0, 1, 2, 3]) {
-      await sender.sendPinned(Object.assign(pin(CHUNK, 0, MIB - 1), { hasChanged: () => checks.push(at) < 0 }));
+      const pinned = pin(CHUNK, 0, MIB - 1);
+      const files = Object.assign(pinned.takeFiles(), { haveChanged: () => checks.push(at) < 0 });
+      await sender.sendPinned(Object.assign(pinned, { takeFiles: () => files }));
       await until(() => sendQueueOf(socket).queuedBytes === 0);
     }
     expect(checks).toEqual([0, 1]);

@@ -99,6 +99,22 @@ describe.if(CAN_PIN)("on Linux", () => {
     expect(received.equals(BYTES.subarray(start, start + received.length))).toBe(true);
   });
 
+  test("with --no-zero-copy, no gateway sends from the page cache", async () => {
+    await using store = await started(1, ["--no-zero-copy", "--gateways", "2"]);
+    for (let count = 0; count < 8; count += 1) expect((await store.download()).equals(BYTES)).toBe(true);
+    expect(await store.metric("s3_zero_copy_bytes_total")).toBe(0);
+  });
+
+  test("a client that closes its sending side after the request gets the whole download", async () => {
+    await using store = await started(1);
+    await store.untilZeroCopy();
+    const { host, hostname, port } = new URL(store.server.endpoint);
+    const headers = Object.entries({ host, ...store.s3.sign("GET", OBJECT) }).map(([name, value]) => `${name}: ${value}\r\n`);
+    const socket = connect({ host: hostname, port: Number(port), allowHalfOpen: true });
+    const answer = Buffer.concat(await socket.end(`GET ${OBJECT} HTTP/1.1\r\n${headers.join("")}\r\n`).toArray());
+    expect(answer.subarray(answer.indexOf("\r\n\r\n") + 4).equals(BYTES)).toBe(true);
+  });
+
   test.if(LONG).each(["copies", "2+2"])(
     "on four disks with %s, other disks make up for a flipped bit in the page cache",
     async (code) => {

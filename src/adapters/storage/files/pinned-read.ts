@@ -5,14 +5,15 @@
  * shows exactly the pages that will be sent, and its checksum covers them. `sendfile` could send a page that was reloaded from
  * the disk after its verification.
  *
- * The files are open and mapped only during that synchronous call, and must be in memory, as in resident-read.ts.
+ * The files are mapped only during that synchronous call, and must be in memory, as in resident-read.ts. They stay open until
+ * their pages have been sent, because a path does not find a file that was damaged and then quarantined, replaced or deleted.
  */
-import { closeSync, constants, fstatSync, openSync, readSync, type Stats } from "node:fs";
+import { close, closeSync, constants, fstatSync, openSync, readSync, type Stats } from "node:fs";
 import { constants as osConstants } from "node:os";
 import { checksumOf } from "../../../core/base/checksum.ts";
 import { assert } from "../../../core/base/errors.ts";
 import { MIB, TRANSFER_BUFFER_BYTES_MAX } from "../../../core/limits.ts";
-import type { CachedChunk, PinChunk, PinnedBytes } from "../../../core/ports.ts";
+import type { CachedChunk, PinChunk, PinnedBytes, PinnedFiles } from "../../../core/ports.ts";
 import { type LibcCalls, tryLoadLibc } from "../../runtime/libc.ts";
 import { systemCode } from "./file-failure.ts";
 import { HUGE_PAGE_BYTES } from "./huge-pages.ts";
@@ -22,10 +23,12 @@ import { loadOpenResident, O_CLOEXEC, type OpenResident } from "./resident-read.
 const PIPE_BYTES = MIB;
 /** Each pipe takes one descriptor. Those of all gateways together take half of what Linux allows one user by default. */
 export const PIPES_MAX = 32;
+/** A stalled reader keeps a few files open, so their number is limited, too. */
+export const FILES_MAX = 128;
 
 const [PROT_NONE, PROT_READ] = [0, 1];
 const [MAP_SHARED, MAP_FIXED, MAP_PRIVATE_ANONYMOUS] = [1, 0x10, 0x22];
-const [F_SETSIG, F_SETLEASE, F_SETPIPE_SZ, F_RDLCK] = [10, 1024, 1031, 0];
+const [F_SETSIG, F_SETLEASE, F_SETPIPE_SZ, F_RDLCK, F_UNLCK] = [10, 1024, 1031, 0, 2];
 const [SPLICE_F_NONBLOCK, MADV_POPULATE_READ] = [2, 22];
 
 const CALLS = ["fcntl", "getpagesize", "madvise", "mincore", "mmap", "pipe2", "splice"] as const;
@@ -53,9 +56,6 @@ function openPlainly(path: string, flags: number): number {
   }
 }
 
-/** A file as it was during the verification. */
-type FileState = Readonly<Pick<Stats, "ino" | "size" | "ctimeMs"> & { path: string }>;
-
 class Pinner {
   readonly #libc: Libc;
   readonly #open: OpenResident;
@@ -65,6 +65,7 @@ class Pinner {
   readonly #mapped: ArrayBuffer;
   readonly #pages: Uint8Array;
   readonly #pipes = { count: 0 };
+  readonly #files = { count: 0 };
   readonly #pipesMax: number;
 
   constructor(libc: Libc, open: OpenResident, address: number, pipesMax: number) {
@@ -83,10 +84,11 @@ class Pinner {
     const fileBytes = Math.ceil(sizeBytes / files.length);
     const isMappable = sizeBytes <= TRANSFER_BUFFER_BYTES_MAX && (files.length === 1 || fileBytes % this.#pageBytes === 0);
     if (!isMappable || this.#pipes.count + files.length * Math.ceil(fileBytes / PIPE_BYTES) > this.#pipesMax) return undefined;
-    const verified: FileState[] = [];
-    const pinned = new PipedBytes(this.#libc, this.#pipes, () => verified.some((state) => this.#hasChanged(state)));
+    if (this.#files.count + files.length > FILES_MAX) return undefined;
+    const opened = new OpenFiles(this.#files);
+    const pinned = new PipedBytes(this.#libc, this.#pipes, opened);
     // The checksum also reads the bytes around a range. If they were evicted meanwhile, this thread would wait for the disk.
-    const around = new PipedBytes(this.#libc, this.#pipes, () => false);
+    const around = new PipedBytes(this.#libc, this.#pipes);
     let isIntact = false;
     try {
       isIntact =
@@ -95,58 +97,76 @@ class Pinner {
           const mappedBytes = Math.min(fileBytes, sizeBytes - at);
           const inFile = (offset: number): number => Math.min(mappedBytes, Math.max(0, offset - at));
           const [from, to] = [inFile(start), inFile(end)];
-          const fill = (file: number): boolean => {
-            const { ino, size, ctimeMs } = fstatSync(file);
-            verified.push({ path, ino, size, ctimeMs });
-            return around.fill(file, 0, from) && pinned.fill(file, from, to) && around.fill(file, to, mappedBytes);
-          };
-          return this.#map(path, at, mappedBytes, fill);
+          const file = this.#open(path, constants.O_NOATIME);
+          if (file < 0) return false;
+          opened.add(file);
+          if (!this.#map(file, at, mappedBytes)) return false;
+          return around.fill(file, 0, from) && pinned.fill(file, from, to) && around.fill(file, to, mappedBytes);
         }) &&
         // This fails where reading the mapping would raise SIGBUS, and it is faster than page faults.
         this.#libc.madvise(this.#address, sizeBytes, MADV_POPULATE_READ) === 0 &&
         checksumOf(new Uint8Array(this.#mapped, 0, sizeBytes)) === checksum;
     } finally {
-      // That also ends the leases.
       const address = this.#libc.mmap(this.#address, sizeBytes, PROT_NONE, MAP_PRIVATE_ANONYMOUS | MAP_FIXED, -1, 0);
       assert(Number(address) === this.#address, "a mapping can be replaced by an empty one");
+      for (const file of opened.descriptors) this.#libc.fcntl(file, F_SETLEASE, F_UNLCK);
       around.release();
       if (!isIntact) pinned.release();
     }
     return isIntact ? pinned : undefined;
   }
 
-  /** A file that was deleted or replaced does not count, because its pinned pages stay as they are. */
-  #hasChanged({ path, ino, size, ctimeMs }: FileState): boolean {
-    const file = this.#open(path, 0);
-    if (file < 0) return false;
-    try {
-      const now = fstatSync(file);
-      return now.ino === ino && now.nlink > 0 && (now.size !== size || now.ctimeMs !== ctimeMs);
-    } finally {
-      closeSync(file);
-    }
-  }
-
-  /** Maps the beginning of a file at offset `at`, and calls `fill` if those bytes are in the page cache. */
-  #map(path: string, at: number, sizeBytes: number, fill: (file: number) => boolean): boolean {
+  /** Maps the beginning of a file at offset `at`. Returns whether that worked, and those bytes are in the page cache. */
+  #map(file: number, at: number, sizeBytes: number): boolean {
     const { fcntl, mmap, mincore } = this.#libc;
     const address = this.#address + at;
-    const file = this.#open(path, constants.O_NOATIME);
-    if (file < 0) return false;
-    try {
-      // With a lease, a program that truncates the file waits until it is unmapped. Otherwise this process would get SIGBUS. The
-      // kernel announces such a program with a signal, so one is chosen that is ignored.
-      return (
-        fcntl(file, F_SETSIG, osConstants.signals.SIGURG) === 0 &&
-        fcntl(file, F_SETLEASE, F_RDLCK) === 0 &&
-        Number(mmap(address, sizeBytes, PROT_READ, MAP_SHARED | MAP_FIXED, file, 0)) === address &&
-        mincore(address, sizeBytes, this.#pages) === 0 &&
-        !this.#pages.subarray(0, Math.ceil(sizeBytes / this.#pageBytes)).includes(0) &&
-        fill(file)
-      );
-    } finally {
-      closeSync(file);
+    // With a lease, a program that truncates the file waits until it is unmapped. Otherwise this process would get SIGBUS. The
+    // kernel announces such a program with a signal, so one is chosen that is ignored.
+    return (
+      fcntl(file, F_SETSIG, osConstants.signals.SIGURG) === 0 &&
+      fcntl(file, F_SETLEASE, F_RDLCK) === 0 &&
+      Number(mmap(address, sizeBytes, PROT_READ, MAP_SHARED | MAP_FIXED, file, 0)) === address &&
+      mincore(address, sizeBytes, this.#pages) === 0 &&
+      !this.#pages.subarray(0, Math.ceil(sizeBytes / this.#pageBytes)).includes(0)
+    );
+  }
+}
+
+class OpenFiles implements PinnedFiles {
+  /** Counts the open files of all downloads. */
+  readonly #all: { count: number };
+  /** The state of each file before its verification, by descriptor. */
+  readonly #states = new Map<number, Stats>();
+
+  constructor(all: { count: number }) {
+    this.#all = all;
+  }
+
+  get descriptors(): Iterable<number> {
+    return this.#states.keys();
+  }
+
+  add(file: number): void {
+    this.#states.set(file, fstatSync(file));
+    this.#all.count += 1;
+  }
+
+  /** A deletion leaves the pages as they are, but sets the change time. So a deleted file is judged by its modification time. */
+  haveChanged(): boolean {
+    return this.#states.entries().some(([file, then]) => {
+      const now = fstatSync(file);
+      return now.size !== then.size || now.mtimeMs !== then.mtimeMs || (now.nlink >= then.nlink && now.ctimeMs !== then.ctimeMs);
+    });
+  }
+
+  close(): void {
+    for (const file of this.descriptors) {
+      // Closing a deleted file frees its blocks, which can wait for the disk.
+      if (fstatSync(file).nlink === 0) close(file, () => {});
+      else closeSync(file);
     }
+    this.#all.count -= this.#states.size;
+    this.#states.clear();
   }
 }
 
@@ -162,10 +182,10 @@ class PipedBytes implements PinnedBytes {
   /** Counts the open pipes of all downloads. */
   readonly #all: { count: number };
   readonly #pipes: Pipe[] = [];
-  readonly hasChanged: () => boolean;
+  #files: PinnedFiles | undefined;
 
-  constructor(libc: Libc, all: { count: number }, hasChanged: () => boolean) {
-    this.hasChanged = hasChanged;
+  constructor(libc: Libc, all: { count: number }, files?: PinnedFiles) {
+    this.#files = files;
     this.#libc = libc;
     this.#all = all;
   }
@@ -207,8 +227,17 @@ class PipedBytes implements PinnedBytes {
     return target.subarray(0, copiedBytes);
   }
 
+  takeFiles(): PinnedFiles {
+    const files = this.#files;
+    assert(files !== undefined, "the files are taken once, and before the release");
+    this.#files = undefined;
+    return files;
+  }
+
   release(): void {
     while (this.#pipes.length > 0) this.#closeFirst();
+    this.#files?.close();
+    this.#files = undefined;
   }
 
   /** Empties the pipes in order, until `move` leaves something in one. It returns the number of bytes, or -1 for none. */
