@@ -118,6 +118,7 @@ export class ConnectionGuard {
   }
 }
 
+/** The runtime may append the interface to a link-local address. */
 function keyOf({ address, port }: Pick<AcceptedSocket, "address" | "port">): string {
-  return `${address} ${port}`;
+  return `${address.split("%", 1)[0]} ${port}`;
 }

@@ -1,6 +1,5 @@
 /** The file descriptors of this process, and the TCP connections behind them. Linux only. */
 import { closeSync, openSync, readdirSync, readFileSync } from "node:fs";
-import { SocketAddress } from "node:net";
 import { type LibcCalls, loadLibc, tryLoadLibc } from "../runtime/libc.ts";
 
 export interface AcceptedSocket {
@@ -158,9 +157,10 @@ export function acceptedAt(ownPort: number, limit: number): readonly AcceptedSoc
   return accepted;
 }
 
-/** The address in a `struct sockaddr_in` or `sockaddr_in6`, in its usual form. */
+/** The address in a `struct sockaddr_in` or `sockaddr_in6`, spelled as the runtime spells that of a peer. */
 function addressIn(name: Buffer): string {
   if (name.readUInt16LE(0) === AF_INET) return name.subarray(4, 8).join(".");
   const groups = name.toString("hex", 8, 24).match(/.{4}/g) ?? [];
-  return new SocketAddress({ address: groups.join(":"), family: "ipv6" }).address;
+  const address = new URL(`http://[${groups.join(":")}]`).hostname.slice(1, -1);
+  return /^::ffff:\w+:\w+$/.test(address) ? `::ffff:${name.subarray(20, 24).join(".")}` : address;
 }

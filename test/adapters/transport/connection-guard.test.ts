@@ -1,29 +1,39 @@
 /** What the guard of an HTTP port knows of connections. */
 import { expect, spyOn, test } from "bun:test";
 import { once } from "node:events";
+import { createServer } from "node:http";
 import { connect } from "node:net";
+import { networkInterfaces } from "node:os";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import { ConnectionGuard } from "../../../src/adapters/transport/connection-guard.ts";
 import * as descriptors from "../../../src/adapters/transport/descriptors.ts";
 import { acceptedAt } from "../../../src/adapters/transport/descriptors.ts";
 import { REST_AFTER_MS, Rest } from "../../../src/core/base/concurrency/rest.ts";
 
-test.if(process.platform === "linux")(
-  "connections are found under the address and port that the server sees, and can be ended",
-  async () => {
-    using server = Bun.serve({
-      hostname: "127.0.0.1",
-      port: 0,
-      fetch: (request, self) => Response.json(self.requestIP(request)),
-    });
-    const socket = connect({ host: "127.0.0.1", port: server.port });
-    socket.write("GET / HTTP/1.1\r\nhost: a\r\n\r\n");
-    const answer = await new Promise<string>((resolve) => socket.once("data", (bytes) => resolve(String(bytes))));
-    const { address, port } = JSON.parse(answer.slice(answer.indexOf("{")));
-    const accepted = acceptedAt(server.port, 1024);
-    expect(accepted).toMatchObject([{ address, port }]);
-    accepted[0].end();
-    await new Promise((resolve) => socket.once("close", resolve));
+const HAS_IPV6 = Object.values(networkInterfaces()).some((all) => all.some(({ address }) => address === "::1"));
+const ROUTES = [
+  { own: "127.0.0.1", host: "127.0.0.1" },
+  ...(HAS_IPV6 ? ["127.0.0.1", "::1"] : []).map((host) => ({ own: "::", host })),
+];
+
+test.if(process.platform === "linux").each(ROUTES)(
+  "a connection from $host to a port on $own is found under the address that both HTTP servers see, and can be ended",
+  async ({ own, host }) => {
+    using ofBun = Bun.serve({ hostname: own, port: 0, fetch: (request, self) => Response.json(self.requestIP(request)) });
+    await using ofNode = createServer(({ socket }, response) =>
+      response.end(JSON.stringify({ address: socket.remoteAddress, port: socket.remotePort })),
+    );
+    await once(ofNode.listen(0, own), "listening");
+    for (const ownPort of [ofBun.port, ofNode.address().port]) {
+      const socket = connect({ host, port: ownPort });
+      socket.write("GET / HTTP/1.1\r\nhost: a\r\n\r\n");
+      const answer = String(await once(socket, "data"));
+      const { address, port } = JSON.parse(answer.slice(answer.indexOf("{")));
+      const accepted = acceptedAt(ownPort, 1024);
+      expect(accepted).toMatchObject([{ address, port }]);
+      accepted[0].end();
+      await once(socket, "close");
+    }
   },
 );
 

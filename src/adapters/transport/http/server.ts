@@ -121,13 +121,12 @@ export function startHttpServer(runtime: Runtime, options: HttpServerOptions): H
       idleTimeout: HTTP_IDLE_MS / 1000,
       fetch: (request, self) => {
         const listening = behind();
-        const peer = self.requestIP(request);
-        const { from, isOwn } = senderOf(peer, listening, bound);
+        const { from, fromPort, isOwn } = senderOf(self.requestIP(request), listening, bound);
         const identify = (): Caller => {
           const authorization = request.headers.get("authorization");
           owner?.admit(authorization !== null, bound, isOwn, () => tokenIn(request, bound.port));
           const caller = authenticateCaller(gate, authorization, from);
-          if (peer) guard.proved(peer.address, peer.port);
+          guard.proved(from, fromPort);
           return caller;
         };
         if (hosted && isUpgrade(request, SESSION_TARGET))
@@ -216,15 +215,20 @@ export function startHttpServer(runtime: Runtime, options: HttpServerOptions): H
 
 interface Sender {
   readonly from: string;
+  readonly fromPort: number;
   /** Bun does not tell which requests share a connection, and another user may reuse a port. So this asks the kernel anew. */
   isOwn(): boolean;
 }
 
 function senderOf(peer: Endpoint | null, listening: ListeningServer, bound: Endpoint): Sender {
   if (!(listening instanceof TlsSniffer))
-    return { from: peer?.address ?? "", isOwn: () => peer !== null && isOwnClient(peer, bound) };
+    return { from: peer?.address ?? "", fromPort: peer?.port ?? 0, isOwn: () => peer !== null && isOwnClient(peer, bound) };
   const client = peer === null ? undefined : listening.clientOf(peer);
-  return { from: client?.remoteAddress ?? "", isOwn: () => client !== undefined && isOwnSocket(client) };
+  return {
+    from: client?.remoteAddress ?? "",
+    fromPort: client?.remotePort ?? 0,
+    isOwn: () => client !== undefined && isOwnSocket(client),
+  };
 }
 
 function tokenIn(request: Request, port: number): string | undefined {
