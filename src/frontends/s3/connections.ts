@@ -28,6 +28,8 @@ export function connectionLimits(idleMs = S3_IDLE_MS): ServerOptions {
 /** Closes stalled connections, and answers what the HTTP parser refuses with an error that S3 clients can show. */
 export function superviseConnections(server: Server): void {
   server.setTimeout(STALLED_MS);
+  // A client may close its sending side after a request. By default, the runtime would then drop the answer.
+  Reflect.set(server, "httpAllowHalfOpen", true);
   server.on("clientError", ({ code }: NodeJS.ErrnoException, socket: Duplex) => {
     const answer = code === "HPE_HEADER_OVERFLOW" ? headersTooLarge() : code?.startsWith("HPE_") ? notHttp() : undefined;
     // A second answer must not be written into one that has begun.

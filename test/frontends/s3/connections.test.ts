@@ -41,6 +41,23 @@ test("too many headers get an S3 error that names the true limit", async () => {
   expect(await answerTo("GET / HTTP/1.1\r\nhost\0: a\r\n\r\n")).toMatch(/^HTTP\/1.1 400 .*<Code>BadRequest/s);
 });
 
+test("a client that closes its sending side gets its answer, and an upload that it has cut short is not stored", async () => {
+  await using s3 = await ServedS3.start();
+  await s3.send("PUT", "/data");
+  const { endpoint, accessKey: accessKeyId, secretKey: secretAccessKey } = s3.gateway;
+  const client = new S3Client({ endpoint, accessKeyId, secretAccessKey, bucket: "data" });
+  const send = async (method, rest) => {
+    const { host, port, pathname, search } = new URL(client.presign("a", { method }));
+    const connection = open(Number(port), `${method} ${pathname}${search} HTTP/1.1\r\nhost: ${host}\r\n${rest}`);
+    connection.socket.end();
+    await connection.closed;
+    return connection.received;
+  };
+  expect(await send("PUT", "content-length: 2\r\n\r\nab")).toStartWith("HTTP/1.1 200");
+  expect(await send("PUT", "content-length: 3\r\n\r\nxy")).toStartWith("HTTP/1.1 400");
+  expect(await send("GET", "\r\n")).toMatch(/^HTTP\/1.1 200 .*\r\nab$/s);
+});
+
 test("a gateway that shuts down finishes an upload in progress, and tells its client to close the connection", async () => {
   await using s3 = await ServedS3.start();
   await s3.send("PUT", "/data");
