@@ -208,7 +208,7 @@ export class EnteringMachine {
     const withData = this.#directories.filter(({ dataNodes }) => dataNodes.some(({ identity }) => identity !== undefined));
     const slots = assignSlots(record?.slots ?? {}, placesOf(withData));
     if (record !== undefined) await this.#founding.removeFurtherSuperNodes(home, this.#directories, record);
-    const { map, token } = await this.#founding.run(home, this.#directories, slots, secret);
+    const { map, token } = await this.#founding.run(home, this.#directories, slots, secret, record && parseToken(record.token));
     const reached = map.policy.n < parseQuorumSpec(quorum).n ? map.policy.n : copiesFor(list);
     return {
       ...this.#newRecord(map, token),

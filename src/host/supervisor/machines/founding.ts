@@ -22,7 +22,7 @@ import { LEFTOVER_MS } from "../leftover-servers.ts";
 import { ServerGroup } from "../server-group.ts";
 import { type Directory, isMember, type ServerDirectory, storedMapOf } from "./directories.ts";
 import { dataNodePort, type Slots } from "./disk-plan.ts";
-import { addJoinAccount, addMachineAccounts, parseToken, removeMachineAccounts } from "./machine-accounts.ts";
+import { addJoinAccount, parseToken, replaceMachineAccounts } from "./machine-accounts.ts";
 import { countDisks, LOCAL_MACHINE } from "./machine-list.ts";
 import type { MachineOptions } from "./machine-options.ts";
 import type { MachineRecord } from "./machine-record.ts";
@@ -47,8 +47,17 @@ export class ClusterFounder {
     this.#group = new ServerGroup({ policy: undefined, say });
   }
 
-  /** `home` gets the SuperNode. All servers have stopped again when this returns. @throws QdfsError why a server did not start */
-  async run(home: Directory, directories: readonly Directory[], slots: Slots, secret: string): Promise<FoundedCluster> {
+  /**
+   * `home` gets the SuperNode. `former` is the machine's token so far. All servers have stopped again when this returns.
+   * @throws QdfsError why a server did not start
+   */
+  async run(
+    home: Directory,
+    directories: readonly Directory[],
+    slots: Slots,
+    secret: string,
+    former?: Token,
+  ): Promise<FoundedCluster> {
     const { list, own, port, quorum, superFlags, keyFiles, runtime } = this.#options;
     const creation = isMember(home.superNode) ? [] : ["--quorum", quorum, "--weights", "size"];
     // With --advertise, the SuperNode of a store that has served other machines agrees to return to loopback.
@@ -60,9 +69,8 @@ export class ClusterFounder {
       try {
         const dataNodes = directories.flatMap((directory) => directory.dataNodes.filter(isMember));
         await this.#secure(client, parseToken(admin), dataNodes, slots, wasOpen);
-        // These are left from an interrupted founding, or from the time when the list had plain directories.
-        for (const name of new Set([own.name, LOCAL_MACHINE])) await removeMachineAccounts(client, name);
-        return { token: await addMachineAccounts(client, parseToken(admin), own.name), map: await client.refreshMap() };
+        const token = await replaceMachineAccounts(client, parseToken(admin), own.name, former);
+        return { token, map: await client.refreshMap() };
       } finally {
         await client.close();
       }

@@ -10,6 +10,7 @@ import { formatToken, type Token, tokenIn } from "../../../core/access/token.ts"
 import { assert } from "../../../core/base/errors.ts";
 import { accountLabel, accountsOf, labelIn } from "../../../core/cluster/membership/machines.ts";
 import type { Account, ClusterMap } from "../../../core/wire/generated/messages.ts";
+import { LOCAL_MACHINE } from "./machine-list.ts";
 
 /** How long a new DataNode may take to join. After that, it is started with a new token. */
 const JOIN_MS = 3_600_000;
@@ -21,17 +22,32 @@ export function parseToken(text: string): Token {
 }
 
 /** Creates the accounts of a machine, and returns its token. `admin` is the token with which the client has connected. */
-export async function addMachineAccounts(client: Client, admin: Token, machine: string): Promise<string> {
-  const token = { ...admin, seed: randomBytes(SEED_BYTES) };
+export async function addMachineAccounts(
+  client: Client,
+  admin: Token,
+  machine: string,
+  seed: Uint8Array = randomBytes(SEED_BYTES),
+): Promise<string> {
+  const token = { ...admin, seed };
   await addAccount(client, token, nameOf("machine-", machine, token), "admin");
   await ensureGatewayAccount(client, token, machine);
   return formatToken(token);
 }
 
-/** Revokes the accounts that a machine has made under this name. */
-export async function removeMachineAccounts(client: Client, machine: string): Promise<void> {
-  for (const account of await client.accounts())
-    if (labelIn(account) === accountLabel(machine)) await client.removeAccount(account.name);
+/**
+ * Gives a founding machine its accounts, and returns its token. It revokes the accounts that an interrupted founding has left,
+ * and those from the time when the list had plain directories. The key of the `former` token stays valid unless it was revoked,
+ * because running mounts use it.
+ */
+export async function replaceMachineAccounts(client: Client, admin: Token, machine: string, former?: Token): Promise<string> {
+  const labels = [machine, LOCAL_MACHINE].map(accountLabel);
+  const earlier = (await client.accounts()).filter((account) => labels.includes(labelIn(account) ?? ""));
+  const isValid = former !== undefined && earlier.some((account) => isAccountOf(account, former));
+  const seed = isValid ? former.seed : randomBytes(SEED_BYTES);
+  const token = await addMachineAccounts(client, admin, machine, seed);
+  const kept = ["machine-", "gateway-"].map((prefix) => nameOf(prefix, machine, { ...admin, seed }));
+  for (const { name } of earlier) if (!kept.includes(name)) await client.removeAccount(name);
+  return token;
 }
 
 export function isAccountOf({ key }: Account, { seed }: Token): boolean {
