@@ -188,6 +188,12 @@ describe("imports", () => {
     expect(owners.map(({ file }) => file)).toEqual(["src/adapters/runtime/libc.ts"]);
   });
 
+  test("one file flushes, because fsync alone is not enough on macOS", () => {
+    const flushes = /\bf(data)?syncSync\b|\bf(data)?sync\(|promisify\(f(data)?sync|\.datasync\(|\bflush: true/;
+    const owners = sources.filter(({ file, code }) => !/^src\/(tools|verify)\//.test(file) && flushes.test(code));
+    expect(owners.map(({ file }) => file)).toEqual(["src/adapters/runtime/flush.ts"]);
+  });
+
   test("no bun:sqlite: two SQLite builds in one process drop each other's locks", () => {
     expect(offenders(({ packages }) => packages.filter((name) => name === "bun:sqlite"))).toEqual([]);
   });
@@ -212,7 +218,7 @@ describe("imports", () => {
         "frontends/files-service",
         "verify/bench",
       ];
-      return loads.filter((loaded) => isIn(loaded, heavy));
+      return loads.filter((loaded) => isIn(loaded, heavy) && loaded !== "src/adapters/runtime/flush.ts");
     });
     expect(broken).toEqual([]);
   });

@@ -3,6 +3,9 @@
  * Nothing is loaded on import, because other systems have no libc.so.6, and Node.js, which runs the library, has no `bun:ffi`.
  */
 import type { ConvertFns } from "bun:ffi";
+import { assert } from "../../core/base/errors.ts";
+
+const MACOS_LIBC = "libSystem.B.dylib";
 
 /** `read`, `write`, `recvmsg`, `preadv2`, `splice` and `syscall` return 64 bits, but never more than fits into 32. */
 const SIGNATURES = {
@@ -72,11 +75,25 @@ export function tryLoadLibc<Name extends CallName>(names: readonly Name[]): Libc
   }
 }
 
+/**
+ * Binds macOS's `fcntl(file, F_FULLFSYNC)`. The function returns 0, or the number of the error.
+ * @throws Error if the C library cannot be called
+ */
+export function loadFullFsync(): (file: number) => number {
+  const { dlopen, read }: typeof import("bun:ffi") = require("bun:ffi");
+  const F_FULLFSYNC = 51;
+  // On Apple silicon, the third argument does not arrive, because it is variadic. This command has no use for it.
+  const { fcntl, __error } = dlopen(MACOS_LIBC, { fcntl: SIGNATURES.fcntl, __error: SIGNATURES.__errno_location }).symbols;
+  const errno = __error();
+  assert(errno !== null, "errno has an address");
+  return (file) => (fcntl(file, F_FULLFSYNC, 0) === -1 ? read.i32(errno) : 0);
+}
+
 /** Sets an environment variable for native addons, which do not see changes of `process.env`. Returns whether that worked. */
 export function setNativeVariable(name: string, value: string): boolean {
   try {
     const { dlopen }: typeof import("bun:ffi") = require("bun:ffi");
-    const library = process.platform === "darwin" ? "libSystem.B.dylib" : "libc.so.6";
+    const library = process.platform === "darwin" ? MACOS_LIBC : "libc.so.6";
     const { setenv } = dlopen(library, { setenv: SIGNATURES.setenv }).symbols;
     return setenv(Buffer.from(`${name}\0`), Buffer.from(`${value}\0`), 1) === 0;
   } catch {

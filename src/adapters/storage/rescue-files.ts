@@ -1,23 +1,13 @@
 /** The files of a spool that outlive their process: journals (base/journal.ts), and the rescue files that are made from them. */
 import { randomBytes } from "node:crypto";
-import {
-  closeSync,
-  constants,
-  fstatSync,
-  fsyncSync,
-  ftruncateSync,
-  lstatSync,
-  mkdirSync,
-  openSync,
-  renameSync,
-  writevSync,
-} from "node:fs";
+import { closeSync, constants, fstatSync, ftruncateSync, lstatSync, mkdirSync, openSync, renameSync, writevSync } from "node:fs";
 import { join } from "node:path";
 import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { finishRescue, type JournalFile, NOTE_SUFFIX, type RescueFile, rescueOf } from "../../core/base/journal.ts";
 import { formatSize } from "../../core/base/units.ts";
 import { MIB } from "../../core/limits.ts";
 import type { Log } from "../../core/ports.ts";
+import { flushFileNow } from "../runtime/flush.ts";
 import { syncDirectoryNow } from "./files/directory-sync.ts";
 import { namesIn, PRIVATE_DIRECTORY, PRIVATE_FILE, type PrivateDirectory, removeFile } from "./private-directory.ts";
 import { readAll, spoolFailure, withFile, writeAll } from "./spool-io.ts";
@@ -174,13 +164,13 @@ export function createRescue(directory: string, name: string, bytesMax: number):
       // Keep the end of the original name, so that programs recognise the file type by its extension.
       const readable = name.replace(/[^\p{L}\p{N}._-]+/gu, "_").replace(/^.*(.{50})$/u, "$1");
       const path = join(kept, `${id.slice(0, 12)}-${readable}`);
-      change(fsyncSync);
+      change(flushFileNow);
       try {
         mkdirSync(kept, { recursive: true, mode: PRIVATE_DIRECTORY });
         if (note !== undefined)
           withFile(path + NOTE_SUFFIX, "wx", (file) => {
             writeAll(file, Buffer.from(note), 0);
-            fsyncSync(file);
+            flushFileNow(file);
           });
         renameSync(unfinished, path);
         syncDirectoryNow(kept);

@@ -1,10 +1,11 @@
 /** Refuses a volume on which a server cannot work, and explains why a data directory cannot be locked. */
 import { randomUUID } from "node:crypto";
-import { closeSync, fdatasyncSync, ftruncateSync, openSync, renameSync, rmSync, writeFileSync, writeSync } from "node:fs";
+import { closeSync, ftruncateSync, openSync, renameSync, rmSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { adviseOnLock } from "../../core/base/container-advice.ts";
 import { detailsOf } from "../../core/base/error-details.ts";
 import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { flushFileNow } from "../runtime/flush.ts";
 import { syncDirectoryNow } from "./files/directory-sync.ts";
 import { systemCode } from "./files/file-failure.ts";
 import { type Volume, volumeOf } from "./files/volume.ts";
@@ -47,7 +48,7 @@ function changeInPlace(path: string): void {
   try {
     writeSync(file, "x", 1);
     ftruncateSync(file, 0);
-    fdatasyncSync(file);
+    flushFileNow(file, "data");
   } finally {
     closeSync(file);
   }

@@ -1,5 +1,7 @@
 /** Where a SuperNode sends the hashes of its audit log: a file, or a URL that takes them by POST. */
+
 import { open } from "node:fs/promises";
+import { flushFile } from "../runtime/flush.ts";
 
 const SEND_MS = 10_000;
 
@@ -20,7 +22,7 @@ async function append(path: string, line: string): Promise<void> {
   const file = await open(path, "a");
   try {
     await file.appendFile(line);
-    await file.datasync();
+    await flushFile(file.fd, "data");
   } finally {
     await file.close();
   }

@@ -2,10 +2,11 @@
  * Writes local files atomically: each is written under a temporary name beside its place, and then renamed. So nobody ever sees
  * an incomplete file.
  */
-import { closeSync, fsyncSync, openSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, openSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { rename } from "node:fs/promises";
 import { hostname } from "node:os";
 import { basename, dirname, join } from "node:path";
+import { flushFileNow } from "../../adapters/runtime/flush.ts";
 import { checksumOf } from "../../core/base/checksum.ts";
 import { codeOf } from "../../core/base/errors.ts";
 import { destinationOf } from "./destination.ts";
@@ -134,11 +135,12 @@ export function writeDurably(named: string, bytes: Uint8Array): void {
   }
 }
 
-function writeAndFlush(file: string, bytes: Uint8Array): void {
+/** Creates a private file. @throws what `open` throws: EEXIST … */
+export function writeAndFlush(file: string, bytes: Uint8Array): void {
   const descriptor = openSync(file, "wx", 0o600);
   try {
     writeFileSync(descriptor, bytes);
-    fsyncSync(descriptor);
+    flushFileNow(descriptor);
   } finally {
     closeSync(descriptor);
   }
@@ -149,7 +151,7 @@ function flushDirectory(directory: string): void {
   try {
     const descriptor = openSync(directory, "r");
     try {
-      fsyncSync(descriptor);
+      flushFileNow(descriptor);
     } finally {
       closeSync(descriptor);
     }

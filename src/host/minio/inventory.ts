@@ -2,8 +2,9 @@
  * The list of the objects that have passed the check, as a file with one line of JSON for each. The copy reads exactly these,
  * and `--remove-minio` deletes no others.
  */
-import { closeSync, createReadStream, fsyncSync, openSync, statSync, writeFileSync } from "node:fs";
+import { closeSync, createReadStream, openSync, statSync, writeFileSync } from "node:fs";
 import * as v from "valibot";
+import { flushFileNow } from "../../adapters/runtime/flush.ts";
 import { parseJson } from "../../core/base/json.ts";
 import { asLocalFailure, localFailure, systemCodeOf } from "../local/local-failure.ts";
 import type { StoredObject } from "./stored-object.ts";
@@ -91,7 +92,7 @@ export class InventoryWriter implements Disposable {
 
   sync(): void {
     this.flush();
-    this.#trying(() => fsyncSync(this.#descriptor));
+    this.#trying(() => flushFileNow(this.#descriptor));
   }
 
   [Symbol.dispose](): void {

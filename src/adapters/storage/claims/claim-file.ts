@@ -2,8 +2,9 @@
  * The file `claim` of a data directory. It has three fields, which are overwritten in place, each in a block of its own. So it
  * needs no new space on a full disk, and a cached name or size of the file is never out of date.
  */
-import { closeSync, constants, fdatasyncSync, openSync, readSync, writeSync } from "node:fs";
+import { closeSync, constants, openSync, readSync, writeSync } from "node:fs";
 import { join } from "node:path";
+import { flushFileNow } from "../../runtime/flush.ts";
 import { dropCachedPages } from "../files/file-copy.ts";
 import { systemCode } from "../files/file-failure.ts";
 import { withReserve } from "../files/reserve.ts";
@@ -54,7 +55,7 @@ export class ClaimFile implements ClaimStore, Disposable {
     bytes.write(`${text}\n`);
     withReserve(this.#directory, () => {
       writeSync(this.#file, bytes, 0, FIELD_BYTES, FIELDS.indexOf(field) * FIELD_BYTES);
-      fdatasyncSync(this.#file);
+      flushFileNow(this.#file, "data");
     });
   }
 

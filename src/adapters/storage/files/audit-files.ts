@@ -6,7 +6,6 @@
 
 import {
   closeSync,
-  fdatasync,
   fstatSync,
   ftruncateSync,
   mkdirSync,
@@ -25,6 +24,7 @@ import { NO_BYTES } from "../../../core/base/bytes.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { AUDIT_DEFAULTS } from "../../../core/limits.ts";
 import type { AuditFiles, Runtime } from "../../../core/ports.ts";
+import { flushFile } from "../../runtime/flush.ts";
 import { DirectorySync, syncDirectoryNow } from "./directory-sync.ts";
 import { fileFailure, systemCode } from "./file-failure.ts";
 import { requireClaim } from "./held-claims.ts";
@@ -158,7 +158,7 @@ export class DiskAuditFiles implements AuditFiles {
     if (descriptor === undefined) return;
     const name = this.#isNew ? this.#directories.durable(this.#directory) : undefined;
     this.#isNew = false;
-    this.#flushing = Promise.all([flushed(descriptor), name]);
+    this.#flushing = Promise.all([flushFile(descriptor, "data"), name]);
     try {
       await this.#flushing;
     } catch (error) {
@@ -255,10 +255,6 @@ export class DiskAuditFiles implements AuditFiles {
   #pathOf(firstBatch: number): string {
     return join(this.#directory, `${String(firstBatch).padStart(NAME_DIGITS, "0")}.ndjson`);
   }
-}
-
-function flushed(descriptor: number): Promise<void> {
-  return new Promise((resolve, reject) => fdatasync(descriptor, (error) => (error ? reject(error) : resolve())));
 }
 
 /**

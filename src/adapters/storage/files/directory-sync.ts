@@ -1,13 +1,11 @@
 /** Makes renames in a directory durable. Writers that finish at the same time share one fsync. */
-import { closeSync, fsync, fsyncSync, openSync } from "node:fs";
-import { promisify } from "node:util";
-
-const flushInPool = promisify(fsync);
+import { closeSync, openSync } from "node:fs";
+import { flushFile, flushFileNow } from "../../runtime/flush.ts";
 
 async function syncDirectory(path: string): Promise<void> {
   const directory = openSync(path, "r");
   try {
-    await flushInPool(directory);
+    await flushFile(directory);
   } finally {
     closeSync(directory);
   }
@@ -17,7 +15,7 @@ async function syncDirectory(path: string): Promise<void> {
 export function syncDirectoryNow(path: string): void {
   const directory = openSync(path, "r");
   try {
-    fsyncSync(directory);
+    flushFileNow(directory);
   } finally {
     closeSync(directory);
   }

@@ -1,6 +1,7 @@
 /** Copies files on volumes whose cached pages and sizes may be out of date. */
-import { chmodSync, chownSync, closeSync, fsyncSync, openSync, readSync, rmSync, statSync, writeSync } from "node:fs";
+import { chmodSync, chownSync, closeSync, openSync, readSync, rmSync, statSync, writeSync } from "node:fs";
 import { MIB } from "../../../core/limits.ts";
+import { flushFileNow } from "../../runtime/flush.ts";
 import { type LibcCalls, tryLoadLibc } from "../../runtime/libc.ts";
 import { systemCode } from "./file-failure.ts";
 
@@ -27,7 +28,7 @@ export function copyOpenFile(source: number, target: string, mode: number): numb
       if (length === 0) break;
       at += writeSync(file, piece, 0, length, at);
     }
-    fsyncSync(file);
+    flushFileNow(file);
     return at;
   } finally {
     closeSync(file);

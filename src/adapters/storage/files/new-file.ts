@@ -4,8 +4,9 @@
  * than everything else about a chunk, and evict the pages of the registers. Btrfs is the exception, because it compresses only
  * what goes through the cache.
  */
-import { closeSync, constants, fstatSync, fsync, ftruncate, open, openSync, read, statfsSync, write } from "node:fs";
+import { closeSync, constants, fstatSync, ftruncate, open, openSync, read, statfsSync, write } from "node:fs";
 import { promisify } from "node:util";
+import { flushFile } from "../../runtime/flush.ts";
 import { systemCode } from "./file-failure.ts";
 
 /** Direct writes begin and end at a multiple of this, in the file and in memory. No disk has larger blocks. */
@@ -19,9 +20,6 @@ const openInPool = promisify(open);
 const writeInPool = promisify(write);
 const resizeInPool = promisify(ftruncate);
 const readInPool = promisify(read);
-// A new file's metadata must be flushed in any case. With fsync, files that were renamed together wait for the same commit of
-// ext4's journal. With fdatasync, each would flush the disk's cache by itself if its bytes were in an earlier commit.
-const flushInPool = promisify(fsync);
 
 /** `writeOut` covers this much of a file's end. That is a whole chunk of the default size. */
 const WRITE_OUT_BYTES_MAX = 2 ** 22;
@@ -115,7 +113,9 @@ export class NewFile {
 
   /** When it resolves, the bytes and the metadata to find them are on stable storage. The file's name is not. */
   async flush(): Promise<void> {
-    await flushInPool(this.#file);
+    // A new file's metadata must be flushed in any case. With fsync, files that were renamed together wait for the same commit of
+    // ext4's journal. With fdatasync, each would flush the disk's cache by itself if its bytes were in an earlier commit.
+    await flushFile(this.#file);
   }
 
   /** Closes the file. Call this only once, and only when no other call is in progress. */

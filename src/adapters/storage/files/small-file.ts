@@ -1,6 +1,7 @@
 /** Small files that are replaced as a whole. */
-import { closeSync, fchownSync, fsyncSync, openSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { closeSync, fchownSync, openSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { flushFileNow } from "../../runtime/flush.ts";
 import { syncDirectoryNow } from "./directory-sync.ts";
 import { unlessRefused } from "./file-copy.ts";
 import { requireClaim } from "./held-claims.ts";
@@ -14,7 +15,7 @@ export function replaceSmallFile(directory: string, name: string, content: strin
     try {
       writeFileSync(file, content);
       keepOwner(join(directory, name), file);
-      fsyncSync(file);
+      flushFileNow(file);
     } finally {
       closeSync(file);
     }

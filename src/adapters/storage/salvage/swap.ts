@@ -3,11 +3,12 @@
  * database. So the plan is stored first, and node.db is the first file to leave and the last to arrive. While it is missing, no
  * server starts, and the next salvage completes the plan. While it exists, a stored plan means nothing.
  */
-import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, existsSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import * as v from "valibot";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { MIB } from "../../../core/limits.ts";
+import { flushFileNow } from "../../runtime/flush.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { FailingFile } from "../files/failing-file.ts";
 import { systemCode } from "../files/file-failure.ts";
@@ -34,7 +35,7 @@ export function writeFlushed(path: string, flags: "w" | "r+", write: (file: numb
   const file = openSync(path, flags, 0o600);
   try {
     write(file);
-    fsyncSync(file);
+    flushFileNow(file);
   } finally {
     closeSync(file);
   }

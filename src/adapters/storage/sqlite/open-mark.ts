@@ -5,20 +5,10 @@
  * log, the mark holds the serial of a stamp (log-stamp.ts): that of the log's first transaction, or the last one after a
  * checkpoint. SQLite copies a log completely before it removes it. So a database with exactly this stamp has everything.
  */
-import {
-  closeSync,
-  constants,
-  existsSync,
-  fdatasyncSync,
-  fsyncSync,
-  ftruncateSync,
-  openSync,
-  readFileSync,
-  rmSync,
-  writeSync,
-} from "node:fs";
+import { closeSync, constants, existsSync, ftruncateSync, openSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { dirname } from "node:path";
 import { messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { flushFileNow } from "../../runtime/flush.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { isOutOfSpace } from "../files/file-failure.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
@@ -55,7 +45,7 @@ export class OpenMark {
   record(serial: number, { isDurable }: { readonly isDurable: boolean }): void {
     try {
       writeSync(this.#file, textOf(serial), 0);
-      if (isDurable) fdatasyncSync(this.#file);
+      if (isDurable) flushFileNow(this.#file, "data");
     } catch (error) {
       this.#requireOnlyFull(error);
       this.#empty();
@@ -69,7 +59,7 @@ export class OpenMark {
   #empty(): void {
     try {
       ftruncateSync(this.#file, 0);
-      fsyncSync(this.#file);
+      flushFileNow(this.#file);
     } catch (error) {
       this.#requireOnlyFull(error);
     }

@@ -2,22 +2,12 @@
  * Rewrites a database that no server uses, without its free pages or with a key. The copy is checked and flushed before one
  * rename puts it in the place of the original, so a crash at any moment leaves a complete database.
  */
-import {
-  closeSync,
-  existsSync,
-  fchmodSync,
-  fchownSync,
-  fstatSync,
-  fsyncSync,
-  openSync,
-  renameSync,
-  rmSync,
-  statSync,
-} from "node:fs";
+import { closeSync, existsSync, fchmodSync, fchownSync, fstatSync, openSync, renameSync, rmSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { formatSize } from "../../../core/base/units.ts";
 import { rewriteRoomBytes } from "../../../core/limits.ts";
+import { flushFileNow } from "../../runtime/flush.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { diskSpace } from "../files/disk-space.ts";
 import { unlessRefused } from "../files/file-copy.ts";
@@ -91,7 +81,7 @@ function replaceWithCopy(path: string, options: DatabaseOptions, fill: (copy: st
       fill(copy);
       inspectDatabase(copy, true, options.key);
       withDatabase(copy, options, () => undefined); // this turns its write-ahead log on
-      fsyncSync(file);
+      flushFileNow(file);
     } finally {
       closeSync(file);
     }

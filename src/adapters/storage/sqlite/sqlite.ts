@@ -6,7 +6,7 @@
  * needs no lock system calls per statement and no shared-memory file.
  */
 
-import { closeSync, fdatasync, fdatasyncSync, fstatSync, readSync, renameSync, writeSync } from "node:fs";
+import { closeSync, fstatSync, readSync, renameSync, writeSync } from "node:fs";
 import { dirname } from "node:path";
 import { type DetailsOf, detailsOf } from "../../../core/base/error-details.ts";
 import { assert, codeOf, type ErrorCode, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
@@ -15,6 +15,7 @@ import { Histogram } from "../../../core/base/metrics/histogram.ts";
 import { REFUSED_FILES_ADVICE } from "../../../core/cluster/health/refused-files.ts";
 import { STORE_LEVEL } from "../../../core/cluster/levels/store-level.ts";
 import { MIB } from "../../../core/limits.ts";
+import { flushFile, flushFileNow } from "../../runtime/flush.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { DiskLatency } from "../files/disk-latency.ts";
 import { refusesBytes } from "../files/disk-space.ts";
@@ -401,11 +402,8 @@ export class Database {
   }
 
   #flush(file: number): Promise<void> {
-    return new Promise((resolve, reject) => {
-      fdatasync(file, (error) => {
-        if (error === null || error === undefined) resolve();
-        else reject(new QdfsError("DATA_DIR_UNUSABLE", `disk error in the database: ${this.path} (${messageOf(error)})`));
-      });
+    return flushFile(file, "data").catch((error: unknown) => {
+      throw new QdfsError("DATA_DIR_UNUSABLE", `disk error in the database: ${this.path} (${messageOf(error)})`);
     });
   }
 
@@ -413,7 +411,7 @@ export class Database {
   syncNow(): void {
     const startMs = performance.now();
     try {
-      fdatasyncSync(this.#openLog());
+      flushFileNow(this.#openLog(), "data");
       this.#flushed(startMs);
     } catch (error) {
       throw new QdfsError("DATA_DIR_UNUSABLE", `disk error in the database: ${this.path} (${messageOf(error)})`);
@@ -727,7 +725,7 @@ export class Database {
   /** Closes the database. Further calls throw, but a second `close` does nothing. write-guard.ts can forbid it. */
   close(): void {
     if (this.#guard?.mayClose() === false) return;
-    if (this.#unflushed && this.#file !== undefined) fdatasyncSync(this.#file); // because SQLite removes the log
+    if (this.#unflushed && this.#file !== undefined) flushFileNow(this.#file, "data"); // because SQLite removes the log
     this.#unflushed = false;
     try {
       if (this.#driver.open) this.#stampClose();
@@ -801,6 +799,7 @@ function pageBytesOf(driver: Connection): number {
 
 /** The driver's default is synchronous=NORMAL, which loses acknowledged commits. So we set the mode and read it back. */
 function setModes(driver: Connection, path: string, synchronous: "FULL" | "NORMAL"): void {
+  driver.pragma("fullfsync = ON"); // only macOS needs it, also for checkpoints
   const journal = driver.pragma("journal_mode = WAL", { simple: true });
   driver.pragma(`synchronous = ${synchronous}`);
   const level = driver.pragma("synchronous", { simple: true });

@@ -38,6 +38,4 @@ These cannot be detected, or not in time, and acknowledged writes may be lost:
   * A copy of all directories of a cluster runs where no server of the original reaches it.
   * Two copies of a SuperNode's directory start at the same moment and reach different DataNodes.
   * An operator confirms that a server is gone (qdfs admit, qdfs remove --dead), but it still runs.
-  * A machine reports data as safely stored (fsync) when it is not. macOS does so: it leaves data
-    in the cache of the disk, where a power loss destroys it. So servers on macOS are only for
-    development.`;
+  * A machine reports data as safely stored (fsync) when it is not.`;

@@ -1,6 +1,7 @@
 /** Starts a new backup. Nothing else creates a target or a key, so an unmounted disk is never mistaken for an empty one. */
+
 import { randomBytes } from "node:crypto";
-import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, statSync } from "node:fs";
 import { dirname, isAbsolute, resolve } from "node:path";
 import { syncDirectoryNow } from "../../../adapters/storage/files/directory-sync.ts";
 import { readKeyFile } from "../../../adapters/storage/files/key-file.ts";
@@ -11,6 +12,7 @@ import { kmsKeyIn } from "../../../core/base/minio-kms-key.ts";
 import { canEncrypt } from "../../../core/cluster/levels/encryption.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { asLocalFailure } from "../../local/local-failure.ts";
+import { writeAndFlush } from "../../local/replace-file.ts";
 import { Backup } from "../format/backup.ts";
 import { HEADER_FILE, LOCKS } from "../format/records.ts";
 import { readStoreSettings } from "../settings/read-settings.ts";
@@ -68,7 +70,7 @@ async function requireEmpty(target: Target): Promise<void> {
 function prepareKey(file: string): void {
   try {
     if (!existsSync(file)) {
-      writeFileSync(file, `${randomBytes(KEY_BYTES).toString("hex")}\n`, { flag: "wx", mode: 0o600, flush: true });
+      writeAndFlush(file, Buffer.from(`${randomBytes(KEY_BYTES).toString("hex")}\n`));
       syncDirectoryNow(dirname(file));
     }
     if (statSync(file).isFIFO())

@@ -1,7 +1,9 @@
 /** A backup in a local directory, which may be on a removable disk or a network file system. */
+
 import { randomBytes } from "node:crypto";
 import { mkdir, open, readdir, rename, rm, rmdir, stat, statfs, unlink } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
+import { flushFile } from "../../../adapters/runtime/flush.ts";
 import { DirectorySync } from "../../../adapters/storage/files/directory-sync.ts";
 import { NewFile } from "../../../adapters/storage/files/new-file.ts";
 import { QdfsError, withDetails } from "../../../core/base/errors.ts";
@@ -151,7 +153,7 @@ async function writeSequentially(path: string, bytes: Uint8Array): Promise<void>
   try {
     for (let written = 0; written < bytes.length; )
       written += (await file.write(bytes, written, bytes.length - written)).bytesWritten;
-    await file.datasync();
+    await flushFile(file.fd, "data");
   } finally {
     await file.close();
   }

@@ -1,6 +1,8 @@
 /** Moves the directory of a stopped SuperNode. The calls are asynchronous, so that a slow disk does not block the machine. */
+
 import { cp, mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
+import { flushFile } from "../../../adapters/runtime/flush.ts";
 import { clearDirectory } from "../../../adapters/storage/files/clear-directory.ts";
 import { assert } from "../../../core/base/errors.ts";
 import { isVolumeEntry } from "../../../core/base/volume-entries.ts";
@@ -56,5 +58,5 @@ async function renameDurably(from: string, to: string): Promise<void> {
 
 async function flush(path: string): Promise<void> {
   const file = await open(path, "r");
-  await file.sync().finally(() => file.close());
+  await flushFile(file.fd).finally(() => file.close());
 }
