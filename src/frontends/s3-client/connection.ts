@@ -106,6 +106,8 @@ const TRANSIENT_S3_CODES: readonly unknown[] = [
   "ServiceUnavailable",
   "OperationAborted",
 ];
+/** Amazon and MinIO, and then Ceph, say in these words that an object needs its SSE-C key. They have no error code for it. */
+const NEEDS_CUSTOMER_KEY = /stored using a form of Server.Side Encryption|Server.Side Encryption with Customer.provided keys/i;
 const NOT_UNDERSTOOD = /^(Invalid(Argument|Request|Parameter|Encoding)|BadRequest|NotImplemented|NotSupported|Unsupported)/;
 /** The codes of errors that occur before a request is sent, including those of an untrusted certificate. */
 const NOT_CONNECTED = /^ECONNREFUSED$|^ENOTFOUND$|^ERR_PROXY_TUNNEL$|CERT|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$/;
@@ -428,8 +430,7 @@ export function refusalOf(
     const retryAfterMs = Math.min(Number(headers["retry-after"]) * 1_000 || 0, RETRY_AFTER_MS_MAX);
     return new TransientError("NODE_UNREACHABLE", message, { status, s3Code, retryAfterMs });
   }
-  // Amazon and MinIO have no separate error code for this.
-  if (status === 400 && /stored using a form of Server.Side Encryption/i.test(why)) {
+  if (status === 400 && NEEDS_CUSTOMER_KEY.test(why)) {
     const hint = "qdfs cannot send such a key. Copy the object with a client that has it";
     return new QdfsError("NOT_ALLOWED", `${what}: the object is encrypted with a client's key (SSE-C)`, {
       status,

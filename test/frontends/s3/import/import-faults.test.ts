@@ -247,10 +247,15 @@ test("the copy of an object under a key service has no ETag that looks like its 
   expect((await imported(mock)).closing).toStartWith("0 copied");
 });
 
-test("an object that needs an SSE-C key is named as such, and the others are copied", async () => {
+test.each([
+  ["InvalidRequest", "The object was stored using a form of Server Side Encryption."],
+  [
+    "InvalidArgument",
+    "Requests specifying Server Side Encryption with Customer provided keys must provide a valid encryption algorithm.",
+  ],
+])("an object that needs an SSE-C key is named as such after %s, and the others are copied", async (code, why) => {
   using mock = await MockBucket.start(["a", "b"]);
-  const why = "The object was stored using a form of Server Side Encryption.";
-  const body = `<Error><Code>InvalidRequest</Code><Message>${why}</Message></Error>`;
+  const body = `<Error><Code>${code}</Code><Message>${why}</Message></Error>`;
   mock.intercept = ({ key }, response) => key === "a" && response.writeHead(400, { "content-type": "application/xml" }).end(body);
   const { failure, names } = await imported(mock);
   expect([failure?.code, failure?.message, names]).toEqual(["NOT_ALLOWED", expect.stringContaining("SSE-C"), ["b"]]);
