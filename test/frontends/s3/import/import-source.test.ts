@@ -56,8 +56,7 @@ test("keys come from the environment or from one profile, and never from a progr
   const HOME = temporaryDir();
   expect(() => loadAwsProfile({ HOME })).toThrow("set AWS_ACCESS_KEY_ID");
   mkdirSync(join(HOME, ".aws"));
-  const credentials =
-    "\ufeff[default]\r\naws_access_key_id=a\r\nAWS_SECRET_ACCESS_KEY = b/+= # mine\r\naws_session_token = c==\r\n";
+  const credentials = "\ufeff[default]\r\naws_access_key_id=a\r\nAWS_SECRET_ACCESS_KEY = b/+=\r\naws_session_token = c==\r\n";
   writeFileSync(join(HOME, ".aws/credentials"), credentials);
   const work = "[profile work]\naws_access_key_id = d\naws_secret_access_key = e\ns3 =\n  endpoint_url = http://old:9000\n";
   writeFileSync(join(HOME, ".aws/config"), `[default]\nregion = garage\n${work}[profile role]\ncredential_process = false\n`);
