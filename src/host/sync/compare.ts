@@ -6,6 +6,7 @@ import { type ErrorCode, QdfsError } from "../../core/base/errors.ts";
 import { compareUtf8 } from "../../core/base/utf8-order.ts";
 import { refuseSealed } from "../../core/register/sealed.ts";
 import { SET_ID_BITS } from "../local/local-source.ts";
+import type { KnownCopies } from "./known-copies.ts";
 import { keyOf, type Obstacle, type OnFailure, type Sides, type TreeItem, type TreeSide } from "./side.ts";
 
 export async function checksumOfContent(content: Content): Promise<string> {
@@ -37,8 +38,16 @@ async function checksum(side: TreeSide, item: TreeItem): Promise<string> {
   return item.checksum || (await side.read(item, ({ content }) => checksumOfContent(content)));
 }
 
-/** What two files of the same size must have in common to count as the same. */
-export type Sameness = "time" | "content" | "content and mode";
+/** What two files must have in common to count as the same. */
+export type Sameness = "content" | "content and time" | "content and mode";
+
+/** Whether two files have the same size and time, and are known to have the same content without reading them. */
+export function isUnchanged(item: TreeItem, existing: TreeItem, known: KnownCopies): boolean {
+  // A writer that gives no time leaves 0 in every version.
+  if (item.modifiedAtMs !== existing.modifiedAtMs || item.modifiedAtMs === 0) return false;
+  if (item.kind !== existing.kind || item.sizeBytes !== existing.sizeBytes) return false;
+  return item.checksum && existing.checksum ? item.checksum === existing.checksum : known.has(item.stamp, existing.stamp);
+}
 
 /** The action that makes `existing` the same as `item`. `touch`: the content matches, so only the time or mode is set. */
 export async function actionFor(
@@ -49,11 +58,9 @@ export async function actionFor(
 ): Promise<"skip" | "touch" | "copy"> {
   if (item.kind !== existing.kind) return "copy";
   const isSameTime = item.modifiedAtMs === existing.modifiedAtMs;
-  const hasTime = item.modifiedAtMs !== 0; // A writer that gives no time leaves 0 in every version.
-  if (same === "time" && hasTime && isSameTime && item.sizeBytes === existing.sizeBytes) return "skip";
   if (!(await isSameContent(source, item, target, existing))) return "copy";
   // Setting the time of a local file is cheap. In a cluster, it is only worth a write if the next run compares by time.
-  const needsTime = !isSameTime && (target.isLocal || same === "time");
+  const needsTime = !isSameTime && (target.isLocal || same === "content and time");
   const needsTouch = needsTime || (same === "content and mode" && !(await isSameMode(source, item, target, existing)));
   if (!needsTouch) return "skip";
   return item.kind === "link" ? "copy" : "touch";

@@ -23,6 +23,10 @@ export interface TreeItem {
   readonly checksum?: string;
   /** Only set for a local file that has several names (hard links). */
   readonly inode?: string;
+  /** Changes whenever the content may have changed (known-copies.ts). */
+  readonly stamp?: string;
+  /** The ctime of a local file. */
+  readonly changedNs?: bigint;
 }
 
 export interface ReadItem {
@@ -36,6 +40,8 @@ export interface ReadItem {
   readonly large?: LargeFile | undefined;
   /** The result of the cluster operation, for the command's output. */
   readonly row?: object;
+  /** In a cluster: that of the version that is being read, which may be newer than the listed one. */
+  readonly stamp?: string;
 }
 
 /** A file in the place of a directory, or the other way round. */
@@ -79,7 +85,7 @@ export interface TreeSide {
   obstacle(item: TreeItem): Obstacle | undefined;
   read<Result>(item: TreeItem, work: (read: ReadItem) => Promise<Result>): Promise<Result>;
   /** Atomically creates or replaces the item of this name. Resolves with the cluster's result, for the command's output. */
-  write(item: TreeItem, read: ReadItem): Promise<object | undefined>;
+  write(item: TreeItem, read: ReadItem): Promise<{ readonly checksum: string } | undefined>;
   /** Gives a file that has the right content the mode and times of the source. */
   touch(existing: TreeItem, attributes: FileAttributes): Promise<void>;
   /** Only in a cluster. Resolves with undefined if the file has been deleted since it was found. */

@@ -12,8 +12,9 @@ import type { Batch } from "../../core/base/reporter.ts";
 import { oneLine } from "../../core/base/text.ts";
 import { CHUNK_BYTES_DEFAULT, FILES_IN_FLIGHT } from "../../core/limits.ts";
 import { refuseSealed, SEALED } from "../../core/register/sealed.ts";
-import { actionFor, isSameMode, type Pair, pairs, requireReadable, type Sameness } from "./compare.ts";
+import { actionFor, isSameMode, isUnchanged, type Pair, pairs, requireReadable, type Sameness } from "./compare.ts";
 import { extras } from "./extras.ts";
+import { type KnownCopies, settledStamp, writtenStamp } from "./known-copies.ts";
 import { withProgress } from "./large-file.ts";
 import { withLocalNames } from "./local-names.ts";
 import type { Progress } from "./progress.ts";
@@ -31,6 +32,8 @@ const SAMPLES_MAX = 100;
 export interface CopyTreeOptions {
   /** Default: content. */
   readonly same?: Sameness;
+  /** Spares the reading of files that have not changed since an earlier run, and learns from this one. */
+  readonly known?: KnownCopies | undefined;
   /** Also copy files that are already identical. */
   readonly always?: boolean;
   /** Do not replace a file that has a client's key (SSE-C): its content is unknown, and the new one would be plain. */
@@ -72,7 +75,7 @@ interface Job extends Sides {
 
 /** A file that fails is reported, and the others continue; nothing is deleted then. */
 export async function syncTree(sides: Sides, options: CopyTreeOptions, report: TreeObserver, progress: Progress): Promise<void> {
-  const writer = options.dryRun ? DRY_RUN : writerOf(sides, progress, options.lacks);
+  const writer = options.dryRun ? DRY_RUN : writerOf(sides, progress, options);
   const job = {
     ...sides,
     options,
@@ -127,8 +130,8 @@ async function copy(job: Job, found: AsyncIterable<Pair>): Promise<void> {
 
 /** A local directory is always written, because copying into it changes its time. */
 async function copyDirectory({ source, target, options, writer, report }: Job, { item, existing }: Pair): Promise<void> {
-  const isUnchanged = !target.isLocal && item.modifiedAtMs === existing?.modifiedAtMs;
-  if (isUnchanged && (options.same !== "content and mode" || (await isSameMode(source, item, target, existing)))) return;
+  const isSameTime = !target.isLocal && item.modifiedAtMs === existing?.modifiedAtMs;
+  if (isSameTime && (options.same !== "content and mode" || (await isSameMode(source, item, target, existing)))) return;
   await writer.copyDirectory(item);
   if (existing === undefined && item.name !== "") report.made(item);
 }
@@ -136,8 +139,8 @@ async function copyDirectory({ source, target, options, writer, report }: Job, {
 async function copyFile(job: Job, { item, existing }: Pair): Promise<void> {
   const { source, target, options, writer, progress, report } = job;
   if (existing !== undefined && !options.always) {
-    const action = await actionFor(job, item, existing, options.same ?? "content");
-    if (action === "touch") await writer.touch(item, existing);
+    const action =
+      options.known && isUnchanged(item, existing, options.known) ? "skip" : await compareAndTouch(job, item, existing);
     if (action !== "copy") {
       progress.spare(item.sizeBytes);
       return report.kept((await syncProperties(job, item, existing)) ? "touch" : action, item, existing);
@@ -152,6 +155,17 @@ async function copyFile(job: Job, { item, existing }: Pair): Promise<void> {
   const row = await writer.copyFile(item);
   if (row === undefined) report.notice(`${oneLine(item.location)}: deleted since it was listed, skipped`);
   else report.copied(item, row, performance.now() - beganMs);
+}
+
+/** Compares two files by their content. If that is the same, it gives `existing` what it lacks, and remembers the result. */
+async function compareAndTouch(job: Job, item: TreeItem, existing: TreeItem): Promise<"skip" | "touch" | "copy"> {
+  const { target, options, writer } = job;
+  const [stamp, existingStamp] = [settledStamp(item), settledStamp(existing)];
+  const action = await actionFor(job, item, existing, options.same ?? "content");
+  if (action === "touch") await writer.touch(item, existing);
+  const hasNewStamp = action === "touch" && target.isLocal;
+  if (action !== "copy") options.known?.add(stamp, hasNewStamp ? writtenStamp(existing.location, item) : existingStamp);
+  return action;
 }
 
 /**
@@ -240,17 +254,24 @@ interface TreeWriter extends Pick<TreeSide, "remove" | "finish"> {
   setProperties(existing: TreeItem, properties: Properties): Promise<unknown>;
 }
 
-function writerOf({ source, target }: Sides, progress: Progress, lacks: LackingProperties | undefined): TreeWriter {
+function writerOf({ source, target }: Sides, progress: Progress, { lacks, known }: CopyTreeOptions): TreeWriter {
   return {
     copyDirectory: (item) => source.read(item, (read) => target.write(item, read)),
-    copyFile: (item) =>
-      ifFound(
+    copyFile: (item) => {
+      const listedStamp = known && settledStamp(item);
+      return ifFound(
         source.read(item, async (read) => {
           if (read.properties) lacks?.compare(item.location, read.properties, copyIn(target, read.properties));
           const [content, large] = [progress.through(read.content), withProgress(read.large, progress)];
-          return (await target.write(item, { ...read, content, large })) ?? read.row ?? {};
+          const row = await target.write(item, { ...read, content, large });
+          known?.add(
+            read.stamp ?? listedStamp,
+            target.isLocal ? writtenStamp(target.locationOf(item.name), item) : row?.checksum,
+          );
+          return row ?? read.row ?? {};
         }),
-      ),
+      );
+    },
     touch: (item, existing) =>
       ifFound(source.read(item, async ({ attributes }) => attributes && (await target.touch(existing, attributes)))),
     setProperties: async (existing, properties) => await target.setProperties?.(existing, properties),

@@ -3,7 +3,9 @@
 import type { GetResult, PutResult } from "../../client/types.ts";
 import { roundedMs } from "../../core/base/units.ts";
 
-export function putRow({ path, version, sizeBytes, checksum, guarantee, acks, elapsedMs }: PutResult): object {
+export type PutRow = Pick<PutResult, "path" | "version" | "sizeBytes" | "checksum" | "guarantee" | "acks" | "elapsedMs">;
+
+export function putRow({ path, version, sizeBytes, checksum, guarantee, acks, elapsedMs }: PutResult): PutRow {
   return { path, version, sizeBytes, checksum, guarantee, acks, elapsedMs: roundedMs(elapsedMs) };
 }
 

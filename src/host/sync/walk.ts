@@ -134,7 +134,11 @@ async function entriesOf(
 }
 
 function inOrder(items: readonly TreeItem[]): readonly TreeItem[] {
-  return items.toSorted((a, b) => compareUtf8(keyOf(a), keyOf(b)));
+  const keyed = items.map((item) => ({ item, key: keyOf(item) }));
+  // The engine compares texts much faster than `compareUtf8`, and in the same order unless they have surrogates.
+  const hasSurrogates = keyed.some(({ key }) => /[\ud800-\udfff]/.test(key));
+  keyed.sort(hasSurrogates ? (a, b) => compareUtf8(a.key, b.key) : (a, b) => (a.key < b.key ? -1 : a.key > b.key ? 1 : 0));
+  return keyed.map(({ item }) => item);
 }
 
 /**
@@ -145,12 +149,17 @@ export function itemAt(location: string, name: string, follow: boolean): TreeIte
   const found = follow ? statSync(location, { bigint: true }) : lstatSync(location, { bigint: true });
   const kind = found.isDirectory() ? "directory" : found.isSymbolicLink() ? "link" : "file";
   const inode = kind === "file" && found.nlink > 1n ? `${found.dev} ${found.ino}` : undefined;
+  const { modifiedAtMs, mode } = attributesOf({ modifiedNs: found.mtimeNs, mode: Number(found.mode) });
+  const changedNs = found.ctimeNs;
   return {
     name,
     kind,
     location,
     sizeBytes: Number(found.size),
     inode,
-    ...attributesOf({ modifiedNs: found.mtimeNs, mode: Number(found.mode) }),
+    modifiedAtMs,
+    mode,
+    changedNs,
+    stamp: `${found.ino} ${changedNs}`,
   };
 }

@@ -182,10 +182,10 @@ test.each([
   ["link", { mode: 0o600 }, "content and mode", "skip"],
   ["file", { mode: 0o600, modifiedAtMs: 2 }, "content", "skip"],
   ["file", { mode: 0o600 }, "content and mode", "touch"],
-  ["file", { modifiedAtMs: 2 }, "time", "touch"],
-  ["file", { checksum: "other" }, "time", "skip"],
+  ["file", { modifiedAtMs: 2 }, "content and time", "touch"],
+  ["file", { checksum: "other" }, "content and time", "copy"],
   ["file", { checksum: "other" }, "content", "copy"],
-  ["file", { kind: "link" }, "time", "copy"],
+  ["file", { kind: "link" }, "content and time", "copy"],
 ])("the action for a %s whose copy has %j, compared by %s, is to %s", async (kind, differences, same, action) => {
   const item = { kind, sizeBytes: 1, modifiedAtMs: 1, mode: 0o644, checksum: "same" };
   expect(await actionFor({ source: local(), target: await stored() }, item, { ...item, ...differences }, same)).toBe(action);

@@ -1,5 +1,6 @@
-import { relative, resolve } from "node:path";
+import { join, relative, resolve } from "node:path";
 import { Command, Option } from "clipanion";
+import { defaultCacheDir } from "../../../client/cluster/map-cache-files.ts";
 import type { Client } from "../../../client/connect.ts";
 import { type Exit, ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
@@ -9,6 +10,7 @@ import { nameBelow } from "../../../core/base/relative-path.ts";
 import { ClusterSide, type ClusterSideOptions } from "../../../host/sync/cluster-side.ts";
 import { type FilteredTrees, filterMistakes } from "../../../host/sync/filter-mistakes.ts";
 import { type IgnoreFilter, ignoredBy } from "../../../host/sync/ignored.ts";
+import { KnownCopies } from "../../../host/sync/known-copies.ts";
 import { LocalSide, type LocalSideOptions } from "../../../host/sync/local-side.ts";
 import { LackingProperties } from "../../../host/sync/properties.ts";
 import type { TreeItem, TreeSide } from "../../../host/sync/side.ts";
@@ -35,10 +37,11 @@ export class SyncCommand extends WriteCommand {
       written as qdfs:/PATH, or as NAME:/PATH for a named cluster (see \`qdfs help cluster\`). Within one cluster, \`qdfs cp
       -r\` needs less time and space, because its copies share chunks.
 
-      A file has changed if its size or its modification time differs. If its content is still the same, only its time and its
-      permission bits are copied, and the cluster keeps no new version. With --checksum, the command compares content and
-      permission bits instead of times. Without that flag, it does not notice a file in which only the permission bits have
-      changed. Files without a modification time are always compared by content.
+      A file is copied if its content differs, even if its size and its modification time are the same. If only the time
+      differs, the time and the permission bits are copied, and the cluster keeps no new version. The command records in
+      ~/.cache/qdfs/sync which files it has compared, and does not read them again until they change. In a container, set
+      XDG_CACHE_HOME to a volume. With --checksum, it ignores that record, and compares permission bits instead of times. Without
+      that flag, it does not notice a file in which only the permission bits have changed.
 
       Between clusters, files keep their content type, headers, metadata, tags and ETag. A local copy has none of these, and no
       copy has locks, ACLs, owners, earlier versions, bucket settings, users or keys. The command says what the copy lacks.
@@ -125,8 +128,13 @@ export class SyncCommand extends WriteCommand {
       const swept = (await this.#sweptFromTop(client, source, other, target).catch(ignoreFailure)) ?? [];
       await warnBefore(other, output, deletion, swept);
       const lacks = new LackingProperties();
+      const local = [from, to].find(({ isLocal }) => isLocal);
+      const tree = local ? resolve(local.locationOf("")) : `${other.map.clusterId}:${to.locationOf("")}`;
+      const known = this.byChecksum ? undefined : new KnownCopies(join(defaultCacheDir(process.env), "sync"), tree);
+      using _saving = savedAtEnd(known, output);
       const report = await copyTree({ source: from, target: to }, output, {
-        same: this.byChecksum ? "content and mode" : "time",
+        same: this.byChecksum ? "content and mode" : "content and time",
+        known,
         delete: this.deletes,
         keepsSealed: true,
         dryRun: this.dryRun,
@@ -167,6 +175,17 @@ export class SyncCommand extends WriteCommand {
         hint: "correct the pattern, and try it with --dry-run",
       });
   }
+}
+
+/** Also saves the record if a signal ends the process, so that the next run does not read what this one has copied. */
+function savedAtEnd(known: KnownCopies | undefined, output: Output): Disposable {
+  const save = (): void => {
+    process.off("exit", save);
+    const failure = known?.save();
+    if (failure) output.notice(`the next sync reads these files again, unless XDG_CACHE_HOME is writable: ${failure.message}`);
+  };
+  process.on("exit", save);
+  return { [Symbol.dispose]: save };
 }
 
 async function warnBefore(client: Client, output: Output, deletion: Deletion, swept: readonly TreeItem[]): Promise<void> {
