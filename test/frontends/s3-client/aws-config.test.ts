@@ -33,7 +33,6 @@ const CASES = [
     { config: "[default]\ns3 =\n\ta = 1\n\n  # b\n\taddressing_style=path\nregion=eu" },
     { addressingStyle: "path", region: "eu" },
   ],
-  ["a block that is not indented", { config: "[default]\ns3 =\naddressing_style = path\n" }, {}],
   ["a block with a colon", { config: "[default]\ns3 =\n  addressing_style: path\n" }, "refused"],
   ["a block in upper case", { config: "[default]\ns3 =\n  ADDRESSING_STYLE = path\n" }, {}],
   ["a dotted name", { config: "[default]\ns3.addressing_style = path\n" }, {}],

@@ -93,7 +93,7 @@ test("a file without a checksum is copied after a change that keeps its size and
   const [cache, copy, modifiedAtMs] = [newDir(), newDir(), FIXED_SEC * 1_000];
   await s3.client.put("/parts/v", Buffer.alloc(300_000), { modifiedAtMs });
   for (const byte of [1, 2]) {
-    await s3.client.patch("/parts/v", [{ offsetBytes: 0, bytes: Buffer.of(byte) }], { modifiedAtMs });
+    await s3.client.patch("/parts/v", [{ offset: 0, bytes: Buffer.of(byte) }], { modifiedAtMs });
     expect((await s3.client.head("/parts/v")).checksum).toBe("");
     for (const target of [copy, "qdfs:/parts-copy"])
       expect([(await sync(cache, "qdfs:/parts", target))[0], await sync(cache, "qdfs:/parts", target)]).toEqual([1, [0, 0]]);
