@@ -154,8 +154,6 @@ test("a patch that cannot be done is refused, and changes nothing", async () => 
   for (const offset of [-1, 0.5, Number.NaN, "0", undefined, 2 ** 53, CHUNKS_MAX * CHUNK_BYTES_MAX])
     expect(await code("/a", [{ offset, bytes }])).toBe("BAD_USAGE");
   for (const sizeBytes of [-1, 0.5, 4, 2 ** 52]) expect(await code("/a", append("x"), { sizeBytes })).toBe("BAD_USAGE");
-  for (const edits of [[{ offset: 0, bytes: "x" }], [null], { offset: 0, bytes }])
-    expect(await code("/a", edits)).toBe("BAD_USAGE");
   for (const path of ["/link", "/d/"]) expect(await code(path, append("x"))).toBe("BAD_USAGE");
   expect(await code("/missing", append("x"))).toBe("NOT_FOUND");
   for (const sizeBytes of [5, 3 * CHUNK_BYTES])

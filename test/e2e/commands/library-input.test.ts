@@ -57,6 +57,8 @@ test("put takes text, bytes, Blobs and streams, and refuses everything else", as
   }
   for (const content of [undefined, null, 3, { a: 1 }, [1, 2], Promise.resolve("x")])
     expect(await failureOf(client.put("/content", content as never))).toStartWith("BAD_USAGE");
+  for (const edits of [[{ offset: 0, bytes: 3 }], [null], { offset: 0, bytes: "x" }])
+    expect(await failureOf(client.patch("/content", edits as never))).toStartWith("BAD_USAGE");
   await client.patch("/content", [{ offset: "end", bytes: "?" }]);
   expect(await textOf("/content")).toBe("café!?");
   await client.put("/typed", new Blob(["x"], { type: "image/png" }));
