@@ -388,8 +388,11 @@ export interface NodeStore {
   close(): void;
 }
 
-/** "waiting": the disk is full, the database is damaged, or another program is copying it. */
-export type WipeProgress = "advanced" | "waiting" | "done";
+/**
+ * "waiting": the disk is full, the database is damaged, or another program is copying it. "left-damage": this step has ended a
+ * pass, which could not wipe some damaged pages.
+ */
+export type WipeProgress = "advanced" | "left-damage" | "waiting" | "done";
 
 /** The files that hold chunks, next to the database. A shard is stored like a chunk, under its own name. */
 export interface ChunkFiles {

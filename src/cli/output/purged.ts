@@ -22,9 +22,23 @@ export function formatPurged(
   return `purged ${parts}${purged.freedBytes === 0 ? "" : `; ${formatSize(purged.freedBytes)} of chunks freed on all disks`}`;
 }
 
-/** @throws QdfsError NODE_UNREACHABLE, QUORUM_UNAVAILABLE: the purge is not complete. The message says who holds it up */
-export function requirePurged({ absent, waitingTombstones, failures, causes, movingPartitions }: PurgeOutcome): void {
-  if (absent.length + waitingTombstones + failures + movingPartitions === 0) return;
+/** @throws QdfsError INCOMPLETE: the files are purged, but their content may still be on a disk */
+function requireWiped({ unwiped = [] }: PurgeOutcome): void {
+  if (unwiped.length === 0) return;
+  const reasons = unwiped.map(({ node, why }) => `${node}: ${why}`).join("; ");
+  throw new QdfsError("INCOMPLETE", `the files are purged, but the content of small ones is not overwritten yet (${reasons})`, {
+    nodes: unwiped.map(({ node }) => node),
+    hint: "`qdfs doctor` says what these DataNodes need. Then run `qdfs purge` again",
+  });
+}
+
+/** @throws QdfsError NODE_UNREACHABLE, QUORUM_UNAVAILABLE, INCOMPLETE. The message says who holds the purge up */
+export function requirePurged(purged: PurgeOutcome): void {
+  const { absent, waitingTombstones, failures, causes, movingPartitions } = purged;
+  if (absent.length + waitingTombstones + failures + movingPartitions === 0) {
+    requireWiped(purged);
+    return;
+  }
   const reasons = absent.map(({ node, why }) => `${node} did not take part, and keeps its copies: ${why}`);
   if (waitingTombstones > 0)
     reasons.push(`the trash lists ${formatMany(waitingTombstones, "purged file")} until all replicas can erase it`);

@@ -30,6 +30,8 @@ export interface PurgeOptions extends Partial<Omit<PurgeScope, "prefix" | "befor
   /** Awaited before anything is deleted. Only what was deleted, replaced or begun by this time will be purged. */
   readonly onCutOff?: (beforeMs: number) => Promise<void>;
   readonly onProgress?: (counts: PurgeCounts) => void;
+  /** Called repeatedly while a long wipe is all that is left. With `noWait`, the purge does not wait for the wipe. */
+  readonly onWiping?: () => void;
 }
 
 export interface PurgeOutcome extends PurgeCounts {
@@ -39,6 +41,8 @@ export interface PurgeOutcome extends PurgeCounts {
   readonly hasMoreSkipped?: true;
   /** DataNodes that did not take part to the end. */
   readonly absent: readonly { readonly node: string; readonly why: string }[];
+  /** DataNodes whose databases may still have the content of purged small files. */
+  readonly unwiped?: PurgeOutcome["absent"];
   /** Why some tombstones wait, and why some files could not be purged. */
   readonly causes: readonly string[];
   /** Partitions that no pass found at rest. Some of their files may have been missed. */
@@ -71,6 +75,7 @@ export async function purge(ports: ReadPorts, prefix: Path, options: PurgeOption
     versioned,
     dryRun,
     ...(options.strayFiles && { strayFiles: true }),
+    ...(options.noWait && { noWait: true }),
   };
   const plan = Object.values(PurgeStep).filter((step) => !options.keepsTombstones || step !== PurgeStep.TOMBSTONES);
 
@@ -79,7 +84,10 @@ export async function purge(ports: ReadPorts, prefix: Path, options: PurgeOption
   let earlier = NOTHING_PURGED;
   for (let passes = 1; ; passes += 1) {
     const before = holder.map.partitions;
-    const pass = await purgeOnce(ports, scope, plan, (counts) => options.onProgress?.(continued(earlier, counts)));
+    const pass = await purgeOnce(ports, scope, plan, (counts, isWiping) => {
+      options.onProgress?.(continued(earlier, counts));
+      if (isWiping) options.onWiping?.();
+    });
     const purged = { ...pass, ...continued(earlier, pass) };
     if (dryRun || pass.absent.length > 0) return { ...purged, movingPartitions: 0 };
     // Without a fresh map, it is unknown whether any partition was at rest.
@@ -102,7 +110,7 @@ async function purgeOnce(
   ports: ReadPorts,
   scope: PurgeScope,
   steps: readonly PurgeStep[],
-  onProgress: (counts: PurgeCounts) => void,
+  onProgress: (counts: PurgeCounts, isWiping: boolean) => void,
 ): Promise<Pass> {
   const { holder, runtime } = ports;
   const id = runtime.random.hex(16);
@@ -120,7 +128,7 @@ async function purgeOnce(
         const reply = await ask(ports, node, request);
         if (typeof reply === "string") absent.set(node, reply);
         else replies.set(node, reply);
-        onProgress(sumOf([...replies.values()]));
+        onProgress(sumOf([...replies.values()]), step === PurgeStep.WIPE && replies.get(node)?.done === false);
         if (typeof reply === "string" || reply.done) working.delete(node);
         if (working.size === 0) resolve();
         if (absent.has(node) || (step === steps.at(-1) && !working.has(node))) return;
@@ -130,11 +138,13 @@ async function purgeOnce(
     await Promise.all([...working].map(follow));
   }
   const all = [...replies.values()];
+  const unwiped = [...replies].flatMap(([node, { unwiped: why }]) => (why ? [{ node: nodeName(node), why }] : []));
   return {
     ...sumOf(all),
     skipped: [...new Set(all.flatMap(({ skipped }) => skipped))].sort(),
     ...(all.some(({ hasMoreSkipped }) => hasMoreSkipped) && { hasMoreSkipped: true }),
     absent: [...absent].map(([node, why]) => ({ node: nodeName(node), why })),
+    ...(unwiped.length > 0 && { unwiped }),
     causes: [...new Set(all.flatMap(({ causes }) => causes))],
   };
 }
@@ -158,7 +168,7 @@ async function ask({ holder, runtime }: ReadPorts, node: NodeNumber, request: Pu
   } catch (error) {
     const code = codeOf(error);
     if (code === undefined || code === "ACCESS_DENIED") throw error;
-    return code === "NOT_ALLOWED" ? "its version of qdfs cannot purge, and has to be upgraded" : messageOf(error);
+    return messageOf(error);
   }
 }
 

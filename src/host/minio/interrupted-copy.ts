@@ -51,7 +51,8 @@ export async function freeInterruptedPuts(client: Client, { inventory, pace, isR
     hasFreed = true;
   }
   // A purge that selects nothing collects only chunks that nothing names. A kill leaves the newest ones without an index row.
-  if (isResumedInPlace && (await client.purge("/", { keepsTombstones: true, strayFiles: true })).freedBytes > 0) hasFreed = true;
+  if (isResumedInPlace && (await client.purge("/", { keepsTombstones: true, strayFiles: true, noWait: true })).freedBytes > 0)
+    hasFreed = true;
   return hasFreed;
 }
 

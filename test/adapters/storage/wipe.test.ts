@@ -184,7 +184,9 @@ test("a page in use is not changed if the list of free pages names it", async ()
   const log = { warn: mock() };
   const damaged = open(path, { log });
   damaged.wipeAfter()();
-  await wipe(damaged);
+  let progress = "advanced";
+  while (progress === "advanced") progress = await damaged.wipeStep();
+  expect([progress, await damaged.wipeStep()]).toEqual(["left-damage", "done"]);
   damaged.close();
   const cells = (file: Buffer) => file.subarray(inUse + bytes.readUInt16BE(inUse + 5), inUse + LARGE_PAGE_BYTES).subarray(0, 100);
   expect(cells(readFileSync(path))).toEqual(cells(bytes));

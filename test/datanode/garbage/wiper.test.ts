@@ -1,7 +1,11 @@
 /** When a DataNode wipes its database, and what it deletes before that. adapters/storage/wipe.test.ts tests the wipe itself. */
 
 import { expect, mock, spyOn, test } from "bun:test";
+import { requirePurged } from "../../../src/cli/output/purged.ts";
+import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
+import { QdfsError } from "../../../src/core/base/errors.ts";
 import { PurgeStep } from "../../../src/core/wire/generated/messages.ts";
+import { Replica } from "../../../src/datanode/replica/replica.ts";
 import { VersionTrimmer } from "../../../src/datanode/replica/version-trimmer.ts";
 import { collectingCluster } from "./collecting-cluster.ts";
 
@@ -27,6 +31,40 @@ test("a purge waits for a short wipe, after which the worker rests, and a dry ru
   expect(wipeStep).toHaveBeenCalledTimes(4);
   cluster.runtime.advance(60_000);
   expect([begin.mock.calls.length, wipeStep.mock.calls.length]).toEqual([1, 4]);
+});
+
+test("a purge waits for a long wipe, unless it is told not to", async () => {
+  const { cluster, client, until, putAndDelete, wipeStep } = await clusterWithWipe();
+  await until(putAndDelete("/f"));
+  const { clock, timers } = cluster.runtime;
+  const endMs = clock.monotonicMs() + 25_000;
+  wipeStep.mockImplementation(() => sleep(timers, 500).then(() => (clock.monotonicMs() < endMs ? "advanced" : "done")));
+  await until(client.purge("/", { ...ALL, noWait: true }));
+  expect(clock.monotonicMs()).toBeLessThan(endMs - 20_000);
+  expect(await until(client.purge("/", ALL))).not.toHaveProperty("unwiped");
+  expect(clock.monotonicMs()).toBeGreaterThanOrEqual(endMs);
+});
+
+test.each([
+  ["a short pause", ["waiting", "waiting", "advanced"], undefined],
+  ["a wipe that cannot continue", Array(50).fill("waiting"), "dn-1: its disk is full"],
+  ["damaged pages", ["advanced", "left-damage"], "dn-1: some pages of its database are damaged"],
+])("the purge's verdict after %s", async (_, steps, why) => {
+  const { client, until, putAndDelete, wipeStep } = await clusterWithWipe();
+  await until(putAndDelete("/f"));
+  wipeStep.mockImplementation(async () => steps.shift() ?? "done");
+  const purged = await until(client.purge("/", ALL));
+  if (why === undefined) expect(() => requirePurged(purged)).not.toThrow();
+  else expect(() => requirePurged(purged)).toThrow(why);
+});
+
+test("a purge says that a replica could not delete the bytes of dropped versions", async () => {
+  const { client, until, putAndDelete } = await clusterWithWipe();
+  await until(putAndDelete("/f"));
+  using _ = spyOn(Replica.prototype, "untrimmed").mockImplementation(() => {
+    throw new QdfsError("QUORUM_UNAVAILABLE", "no quorum");
+  });
+  expect((await until(client.purge("/", ALL))).unwiped).toContainEqual({ node: "dn-1", why: "no quorum" });
 });
 
 test("a purge whose client has gone is wiped, too", async () => {

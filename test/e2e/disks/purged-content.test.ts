@@ -1,11 +1,9 @@
 /** After `qdfs purge`, no file of a running server holds the content of purged small objects. */
 import { expect, test } from "bun:test";
-import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { forEachConcurrently } from "../../../src/core/base/concurrency/parallel.ts";
 import { MIB } from "../../../src/core/limits.ts";
 import { LONG } from "../../support/long.ts";
-import { until } from "../../support/patience.ts";
 import { onSmallDisk } from "../../support/small-disk.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { filesWithSecret, SECRET, TestStore } from "../../support/test-store.ts";
@@ -22,11 +20,6 @@ async function fill(store: TestStore, count: number): Promise<void> {
   });
 }
 
-/** A search opens the databases, and so postpones their wipe. Each one therefore waits until the wipes have ended. */
-async function untilWiped(top: string): Promise<void> {
-  await until(() => readdirSync(top, { recursive: true }).every((name) => !`${name}`.endsWith("node.db-purged")));
-}
-
 for (const disks of LONG ? [1, 3] : [1])
   test(`purged objects and versions leave the files of ${disks} disks`, async () => {
     const top = temporary();
@@ -37,7 +30,6 @@ for (const disks of LONG ? [1, 3] : [1])
     await fill(store, 90);
     expect(filesWithSecret([top])).not.toEqual([]);
     await store.ok("purge", "/data");
-    await untilWiped(top);
     expect(filesWithSecret([top])).toEqual([]);
   });
 
@@ -49,7 +41,6 @@ test.if(LONG)("that works on a full disk, too", () =>
     await fill(store, 900);
     disk.fill();
     await store.ok("purge", "/data");
-    await untilWiped(disk.path);
     expect(filesWithSecret(store.directories)).toEqual([]);
   }),
 );

@@ -70,7 +70,6 @@ test.if(LONG)("docs/operations/erase.md leaves nothing of an object's content on
     "qdfs put large /people/anna.pdf; echo recognisable | qdfs put - /people/anna.pdf; echo kept | qdfs put - /other",
   );
   await guide.type("erase");
-  await guide.run("while [ -e /disk1/dn1/node.db-purged ]; do sleep 0.1; done");
   await guide.run("grep -rq kept /disk1 && ! grep -r recognisable /disk1");
   expect(guide.left).toEqual([]);
 });

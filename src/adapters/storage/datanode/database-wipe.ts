@@ -73,7 +73,7 @@ export class DatabaseWipe {
   }
 
   /** No transaction may run until the promise has resolved. `lastSequence` is that of the newest row. */
-  async step(lastSequence: number): Promise<void> {
+  async step(lastSequence: number): Promise<"advanced" | "left-damage"> {
     const [database, pass] = [this.#database, this.#pass];
     assert(pass !== undefined, "a wipe has begun");
     await database.applyLog();
@@ -83,7 +83,7 @@ export class DatabaseWipe {
     try {
       const { changed, isDone } = pass.advance(trees, STEP_MS);
       await database.replacePages(changed, { isAtomic: this.#key !== undefined });
-      if (!isDone) return;
+      if (!isDone) return "advanced";
       await database.emptyLog();
     } catch (error) {
       [this.#pass, this.#isDue] = [undefined, true]; // the pass is ahead of the file
@@ -94,5 +94,6 @@ export class DatabaseWipe {
     if (pass.hasMetDamage)
       this.#log?.warn("damaged pages of the database were not wiped. Run `qdfs scrub`, and purge again", { path: database.path });
     if (!this.#isDue && !this.isPurging) rmSync(this.#note, { force: true });
+    return pass.hasMetDamage ? "left-damage" : "advanced";
   }
 }

@@ -752,11 +752,12 @@ export class SqliteNodeStore implements NodeStore {
     let progress: WipeProgress = "advanced";
     this.#checkpointing = this.#wipe
       .step(this.sequence)
-      .catch((error: unknown) => {
+      .catch((error: unknown): WipeProgress => {
         if (codeOf(error) !== "STORAGE_FULL" && !this.#isClosed) throw error;
-        progress = "waiting";
+        return "waiting";
       })
-      .then(() => {
+      .then((made) => {
+        progress = made;
         this.#checkpointing = undefined;
       });
     await this.#checkpointing;

@@ -31,8 +31,9 @@ export class PurgeCommand extends ClientCommand {
       unless you name it with --versioned. After such a purge, the history of the whole bucket reaches back only to the time of
       --older, or without --older to the time of the purge. A client that is reading a version when it is purged gets an error.
 
-      Small files are stored in the databases of the DataNodes, which overwrite the purged ones. In a large database, that goes on
-      after the command has returned. See docs/operations/erase.md.
+      Small files are stored in the databases of the DataNodes, which overwrite the purged ones. The command waits for that,
+      and exits with code 12 if a DataNode cannot do it. A large database takes long, so use --no-wait if you only need the
+      space. See docs/operations/erase.md.
 
       If a DataNode is down, the others free their space, and the command names the missing DataNode and exits with code 5. Run
       the command again when the DataNode is back. In a secure cluster, purging needs an administrator's token.
@@ -56,6 +57,7 @@ export class PurgeCommand extends ClientCommand {
     description: "BUCKET also purge this bucket, although it has versioning or --keep; can be repeated",
   });
   readonly dryRun = Option.Boolean("-n,--dry-run", false, { description: "only count what would be purged" });
+  readonly noWait = Option.Boolean("--no-wait", false, { description: "do not wait until the purged content is overwritten" });
   readonly file = Option.String({ name: "PATH" });
 
   protected override readonly mutates = true;
@@ -66,7 +68,7 @@ export class PurgeCommand extends ClientCommand {
     const path = parseDirectoryPath(this.file);
     const { ageMs: olderMs, dateMs: untilMs } = this.older === undefined ? {} : parseAgeOrDate(this.older, "--older");
     const versioned = this.versioned.map((name) => parseBucket(name, path));
-    const { uploads, dryRun } = this;
+    const { uploads, dryRun, noWait } = this;
     const isDefault = !this.trash && !this.versions && !uploads;
     const kinds = { trash: this.trash || isDefault, versions: this.versions || isDefault, uploads };
     return await this.withClient(async (client) => {
@@ -78,8 +80,16 @@ export class PurgeCommand extends ClientCommand {
         progress.advance(trashBytes + oldVersionBytes - shownBytes);
         shownBytes = trashBytes + oldVersionBytes;
       };
+      let isWiping = false;
+      const onWiping = (): void => {
+        if (!isWiping)
+          output.notice("waiting until the DataNodes have overwritten the purged content. Ctrl-C does not stop them");
+        isWiping = true;
+      };
       const purged = await (await windowsOf(client))
-        .purge(path, { ...kinds, olderMs, untilMs, versioned, dryRun, onProgress }, author(), (text) => output.notice(text))
+        .purge(path, { ...kinds, olderMs, untilMs, versioned, dryRun, noWait, onProgress, onWiping }, author(), (text) =>
+          output.notice(text),
+        )
         .finally(() => progress.stop());
       const lines = [`${typedName(path)}: ${formatPurged(purged, kinds, dryRun)}`, ...formatLeft(purged, path, uploads)];
       output.row({ path, dryRun, ...purged }, lines.join("\n"));

@@ -5602,7 +5602,7 @@ function writeRepairReply(w: DirectWriter, m: Message): void {
   if (m.since != null) w.uint32(32).uint64(m.since);
 }
 function readPurgeRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { id: "", step: 0, prefix: "", beforeMs: 0, trash: false, versions: false, uploads: false, versioned: [], dryRun: false, absent: [], strayFiles: false };
+  const m: Message = { id: "", step: 0, prefix: "", beforeMs: 0, trash: false, versions: false, uploads: false, versioned: [], dryRun: false, absent: [], strayFiles: false, noWait: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5617,6 +5617,7 @@ function readPurgeRequest(r: StrictReader, outer: number): Message {
       case 72: m.dryRun = r.bool(); break;
       case 82: case 80: r.uint32s(tag, m.absent); break;
       case 88: m.strayFiles = r.bool(); break;
+      case 96: m.noWait = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -5635,9 +5636,10 @@ function writePurgeRequest(w: DirectWriter, m: Message): void {
   if (m.dryRun != null) w.uint32(72).bool(m.dryRun);
   if (m.absent?.length > 0) { w.uint32(82).fork(); for (const value of m.absent) w.uint32(value); w.ldelim(); }
   if (m.strayFiles != null) w.uint32(88).bool(m.strayFiles);
+  if (m.noWait != null) w.uint32(96).bool(m.noWait);
 }
 function readPurgeReply(r: StrictReader, outer: number): Message {
-  const m: Message = { done: false, trashFiles: 0, trashBytes: 0, movedBytes: 0, oldVersions: 0, oldVersionBytes: 0, abortedUploads: 0, lockedVersions: 0, freedBytes: 0, unfinishedBytes: 0, waitingTombstones: 0, failures: 0, skipped: [], causes: [], hasMoreSkipped: false, mayHaveOldNames: false };
+  const m: Message = { done: false, trashFiles: 0, trashBytes: 0, movedBytes: 0, oldVersions: 0, oldVersionBytes: 0, abortedUploads: 0, lockedVersions: 0, freedBytes: 0, unfinishedBytes: 0, waitingTombstones: 0, failures: 0, skipped: [], causes: [], hasMoreSkipped: false, mayHaveOldNames: false, unwiped: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5657,6 +5659,7 @@ function readPurgeReply(r: StrictReader, outer: number): Message {
       case 106: m.causes.push(r.string()); break;
       case 168: m.hasMoreSkipped = r.bool(); break;
       case 184: m.mayHaveOldNames = r.bool(); break;
+      case 242: m.unwiped = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -5680,6 +5683,7 @@ function writePurgeReply(w: DirectWriter, m: Message): void {
   if (m.movedBytes != null) w.uint32(160).uint64(m.movedBytes);
   if (m.hasMoreSkipped != null) w.uint32(168).bool(m.hasMoreSkipped);
   if (m.mayHaveOldNames != null) w.uint32(184).bool(m.mayHaveOldNames);
+  if (m.unwiped != null) w.uint32(242).string(m.unwiped);
 }
 function readAuditedRequests(r: StrictReader, outer: number): Message {
   const m: Message = { requests: [], dropped: 0 };

@@ -9,7 +9,7 @@ import type { Workers } from "../../../core/workers/workers.ts";
 import type { StrayCollector } from "../chunks/stray-collector.ts";
 import type { CleanupQueue } from "../scheduling.ts";
 import { Purge, type PurgeParts } from "./purge.ts";
-import { Wiper } from "./wiper.ts";
+import { type Wipe, Wiper } from "./wiper.ts";
 
 /** A request is answered with the progress after this long, well within CONTROL_CALL_MS. */
 const ANSWER_MS = 1_000;
@@ -32,7 +32,8 @@ interface Job {
   readonly collectedBytes: number;
   strayBytes: number;
   /** Begins the wipe. It is set from the first step that may delete something until the purge has ended. */
-  wipe: (() => Promise<void>) | undefined;
+  wipe: Wipe | undefined;
+  unwiped?: string | undefined;
   readonly answers: Pauses;
   /** Monotonic. */
   askedAtMs: number;
@@ -78,7 +79,7 @@ export class PurgeService {
     const done = job.running === undefined && job.step === request.step && !job.isAbandoned;
     if (done && request.step === PurgeStep.WIPE) this.#jobs.delete(keyOf(request));
     const freedBytes = request.dryRun ? 0 : orphans.collectedBytes - job.collectedBytes + job.strayBytes;
-    return { ...counts, freedBytes, done, skipped: [...skipped], hasMoreSkipped, causes, mayHaveOldNames };
+    return { ...counts, freedBytes, done, skipped: [...skipped], hasMoreSkipped, causes, mayHaveOldNames, unwiped: job.unwiped };
   }
 
   /** Whether a step of this purge that deletes something has begun here. */
@@ -145,13 +146,13 @@ export class PurgeService {
     });
   }
 
-  async #wipe(job: Job): Promise<void> {
+  async #wipe(job: Job, noWait: boolean = false): Promise<void> {
     const { wipe } = job;
     job.wipe = undefined;
-    await wipe?.();
+    job.unwiped = await wipe?.(() => !noWait && !this.#hasEnded(job));
   }
 
-  async #run(job: Job, { step, absent, prefix, strayFiles, dryRun }: PurgeRequest): Promise<void> {
+  async #run(job: Job, { step, absent, prefix, strayFiles, dryRun, noWait }: PurgeRequest): Promise<void> {
     const { releases, catchUp, coordinator, strays } = this.#parts;
     const { purge } = job;
     switch (step) {
@@ -172,7 +173,7 @@ export class PurgeService {
         return await purge.tombstones(absent);
       case PurgeStep.WIPE:
         if (!dryRun) await catchUp(); // a quorum may have dropped versions without this node
-        return await this.#wipe(job);
+        return await this.#wipe(job, noWait);
     }
   }
 }

@@ -83,7 +83,7 @@ export async function freeSpace(request: ConsoleRequest, name: string): Promise<
   if (!deletesPast && !kinds.uploads) throw new QdfsError("BAD_USAGE", "Choose what to delete.");
   if (isKeeping((await buckets.requireCurrent(name)).keep, client.timeMs()) && deletesPast)
     throw new QdfsError("WRONG_STATE", "Nothing was deleted, because --keep protects the past of this bucket.");
-  const purged = await client.purge(path, { ...kinds, versioned: query.has("versioned") ? [path] : [] });
+  const purged = await client.purge(path, { ...kinds, noWait: true, versioned: query.has("versioned") ? [path] : [] });
   const { skipped, absent, failures, waitingTombstones, movingPartitions, causes, lockedVersions } = purged;
   if (skipped.includes(path))
     throw new QdfsError(
