@@ -45,6 +45,9 @@ quorum:
   write: 0
   read: 0
 
+# Whether a new release takes the erasure code 2+2 from four DataNodes, and 4+2 from six. Later, use `qdfs storage set`.
+chooseErasureCode: true
+
 supernode:
   # 1, 3 or 5. 0: as many as are installed, and at first 3. A new one needs the recovery key.
   replicas: 0

@@ -154,3 +154,34 @@ test.if(process.platform === "linux")("only a new installation opens the buckets
   const [command, recorded] = ["--bucket=site:public", "--bucket=site:public --source=chart"];
   expect(String(stderr).match(/--bucket\S+( --source\S+)?/g)).toEqual([command, recorded, recorded]);
 });
+
+test.if(process.platform === "linux").each([
+  ["a new release, once all DataNodes have joined", "install; turn 3; echo all; turn 4; turn 4", "all\nset auto\n"],
+  ["a failed choice again", "install; FAILS=1 turn 4; turn 4; turn 4", "set auto\nset auto\n"],
+  ["an upgraded release", "turn 4", ""],
+  ["a release that grows", "install; echo a,b,c >config/datanodes; turn 3; echo a,b,c,d >config/datanodes; turn 4", ""],
+  ["a release that has declined", "install; choose false; turn 4; choose true; turn 4", ""],
+  ["a release whose owner was faster", "install; CODE=2+1 turn 4; turn 4", ""],
+])("the sidecar chooses the storage only for a new release: %s", async (_, story, calls) => {
+  using dir = scratch();
+  const steps = `
+    cd; mkdir state config data; : >config/supernodes >storage; echo a,b,c,d >config/datanodes; echo token >token
+    load() { cat "$2"; }
+    store() { echo "$3" >"$2"; }
+    qdfs() {
+      case "$1 $2" in
+        "nodes --json") seq "$JOINED" ;;
+        "storage --json") printf '{"code":"%s"}' "\${CODE:-copies}" ;;
+        *) echo "$2 $3"; return "\${FAILS:-0}" ;;
+      esac
+    }
+    choose() { echo "$1" >config/choose-erasure-code; }
+    install() { echo QDFS_RECOVERY_KEY=key QDFS_ADMIN_TOKEN=token >data/secrets; }
+    turn() { JOINED=$1 failures=0; attempt log_in; attempt choose_storage; }
+    choose true; ${story}`;
+  const script = readFileSync(join(ROOT, "deploy/helm/scripts/setup.sh"), "utf8")
+    .replaceAll(/\/(state|config|data)\//g, "./$1/")
+    .replace(/^while true.*/ms, () => steps);
+  const { stdout, stderr } = await runCommand("/bin/bash", ["-c", script], { env: { PATH: "/usr/bin:/bin", HOME: dir.path } });
+  expect([String(stdout), String(stderr)]).toEqual([calls, ""]);
+});

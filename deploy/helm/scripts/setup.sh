@@ -1,7 +1,7 @@
 #!/bin/bash
 # Runs beside the first SuperNode, and does what an administrator would: fills the release's Secrets, and applies the quorum, the
-# S3 key, the buckets and the users. Every step can be interrupted and repeated. No secret is in a command line or in the log.
-# Beside the other SuperNodes it only logs in.
+# erasure code, the S3 key, the buckets and the users. Every step can be interrupted and repeated. No secret is in a command line
+# or in the log. Beside the other SuperNodes it only logs in.
 #
 # It uses no here-strings: bash writes a long one to a temporary file, and the root file system is read-only.
 set -uo pipefail
@@ -85,6 +85,7 @@ log_in() {
     source /data/secrets
     store recovery key "$QDFS_RECOVERY_KEY"
     store admin token "$QDFS_ADMIN_TOKEN"
+    store join storage undecided
     : >/state/is-new
     rm /data/secrets
   fi
@@ -119,6 +120,21 @@ apply_quorum() {
   quorum=$(</config/quorum)
   is_applied quorum "$quorum" && return
   apply quorum "$quorum" quorum set "$quorum" --no-wait --source=chart
+}
+
+# A new cluster chooses its storage once, when all its DataNodes have joined. It serves meanwhile, because a pod may never start.
+choose_storage() {
+  local state wanted json
+  state=$(load join storage)
+  [ "$state" = undecided ] || return 0
+  wanted=$(tr , '\n' </config/datanodes | grep -c .)
+  if [[ $(</config/choose-erasure-code) == true ]] && ((wanted >= 4)); then
+    json=$(qdfs nodes --json --timeout 1m)
+    (($(printf '%s\n' "$json" | grep -c .) >= wanted)) || return 0
+    json=$(qdfs storage --json --timeout 1m)
+    if [ "$(field code "$json")" = copies ]; then qdfs storage set auto "${PATIENCE[@]}"; fi
+  fi
+  store join storage decided
 }
 
 # check_revoked ACCESS_KEY DIGEST: prints "yes" if this root key was in force before, and no longer is.
@@ -242,6 +258,7 @@ while true; do
   if ((failures == 0)); then
     for step in renew_join_token provision_key provision_tables provision_buckets apply_quorum; do attempt $step; done
     if ((failures == 0)); then attempt admit_gateways; fi
+    attempt choose_storage
     attempt publish_holders
   fi
   sleep $((failures == 0 ? 10 : 3))

@@ -5,6 +5,7 @@ kind: ConfigMap
 metadata: {{- include "qdfs.metadata" (list . "config") | nindent 2 }}
 data:
   quorum: {{ (include "qdfs.quorum" . | fromJson).spec }}
+  choose-erasure-code: {{ .Values.chooseErasureCode | default false | quote }}
   buckets: {{ join "," .Values.buckets | quote }}
   supernodes: {{ include "qdfs.addresses" (list . "supernode" (include "qdfs.supernodes" .) 7000) | quote }}
   datanodes: {{ include "qdfs.addresses" (list . "datanode" .Values.datanode.replicas 7101) | quote }}
