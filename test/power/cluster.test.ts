@@ -43,12 +43,12 @@ async function startOn(disks: PowerDisks, nodes: readonly string[], options = {}
 }
 
 function serverOn(cluster: LocalCluster, disk: string): ServerProcess {
-  return disk === SUPERNODE ? cluster.supernode : cluster.node(NODES.indexOf(disk));
+  return disk === SUPERNODE ? cluster.supernode : cluster.node(Number(disk.slice(2)) - 1);
 }
 
 /** Which servers lose power, one outage after another. */
-function outages(seed: number): readonly (readonly string[])[] {
-  const all = [SUPERNODE, ...NODES];
+function outages(seed: number, nodes = NODES): readonly (readonly string[])[] {
+  const all = [SUPERNODE, ...nodes];
   if (!LONG) return [all];
   const first = [["dn2"], ["dn1", "dn3"], all];
   const random = seededRandom(seed);
@@ -67,6 +67,7 @@ async function withClient<Result>(servers: readonly ServerProcess[], work: (clie
 
 interface Extras {
   readonly outages?: number;
+  readonly nodes?: string[];
   readonly medium?: ReturnType<typeof codedContents>;
   readonly beforeOutage?: (index: number) => Promise<void>;
 }
@@ -79,7 +80,7 @@ async function loseUnderLoad(disks: PowerDisks, cluster: LocalCluster, client: C
   let stopped = false;
   const load = drive(LOAD, { ...runtime, stopped: () => stopped }, (number) => workload.operation(number));
   try {
-    for (const [index, struck] of outages(1).slice(0, extras.outages).entries()) {
+    for (const [index, struck] of outages(1, extras.nodes).slice(0, extras.outages).entries()) {
       const puts = () => workload.counts.result().put?.ok ?? 0;
       const enough = puts() + PUTS_BETWEEN;
       await until(() => puts() >= enough, "puts go on");
@@ -197,11 +198,12 @@ test.skipIf(!canLosePower || !LONG).each(["plain", "encrypted"])(
     await using cluster = await startOn(disks, NODES, { env: { QDFS_STRIPES_SPEED: `${STRIPES_SPEED}`, ...encrypted } });
     await withClient(cluster.nodes, async (client) => {
       expect((await client.status()).nodes.map(({ node }) => node.encrypted ?? false)).toEqual(NODES.map(() => kind !== "plain"));
-      const recoding = new RecodingSchedule(CODE, { client, runtime, say: () => {} });
+      const background = { ...CODE, directShards: false };
+      const recoding = new RecodingSchedule(background, { client, runtime, say: () => {} });
       await recoding.begin();
       // The third outage strikes all servers on the way to copies, and the fourth on the way back.
       const beforeOutage = async (index: number): Promise<void> => {
-        const code = index === 2 ? { k: 0, m: 0 } : CODE;
+        const code = index === 2 ? { k: 0, m: 0 } : background;
         const isSet = async () => recoding.change(code).then(() => recoding.result().changes === index - 1);
         if (index === 2 || index === 3) await until(isSet, "the storage is set");
         await shardsChange(client);
@@ -217,12 +219,13 @@ test.skipIf(!canLosePower || !LONG).each(["plain", "encrypted"])(
 );
 
 /** Resolves with what was wrong after four outages during puts of which two in five are written as shards. */
-async function loseUnderDirectPuts(disks: PowerDisks): Promise<readonly string[]> {
-  await using cluster = await startOn(disks, NODES);
-  await cluster.ok(["storage", "set", "2+1", "--direct-shards", "--accept-risk", "--until-done"]);
+async function loseUnderDirectPuts(disks: PowerDisks, k: number, m: number): Promise<readonly string[]> {
+  const nodes = Array.from({ length: k + m }, (_, index) => `dn${index + 1}`);
+  await using cluster = await startOn(disks, nodes);
+  await cluster.ok(["storage", "set", `${k}+${m}`, "--accept-risk", "--until-done"]);
   return await withClient(cluster.nodes, async (client) => {
-    const medium = { sizesBytes: [MIB, MIB + 1], share: 0.4 };
-    const wrong = await loseUnderLoad(disks, cluster, client, { outages: 4, medium });
+    const medium = { sizesBytes: [(k * MIB) / 2, (k * MIB) / 2 + 1], share: 0.4 };
+    const wrong = await loseUnderLoad(disks, cluster, client, { outages: 4, medium, nodes });
     if (wrong.length > 0) return wrong;
     // Copies stay for an hour, so only writers can have stored a chunk without them.
     await until(async () => ((await client.status()).storage?.codedBytes ?? 0) > 0, "chunks were written as shards");
@@ -230,16 +233,17 @@ async function loseUnderDirectPuts(disks: PowerDisks): Promise<readonly string[]
   });
 }
 
-test.skipIf(!canLosePower || !LONG)("power loss during puts with direct shards loses no acknowledged put", async () => {
-  await using disks = new PowerDisks();
-  expect(await loseUnderDirectPuts(disks)).toEqual([]);
-});
+for (const k of [2, 4])
+  test.skipIf(!canLosePower || !LONG)(`power loss during puts with the default ${k}+2 loses no acknowledged put`, async () => {
+    await using disks = new PowerDisks();
+    expect(await loseUnderDirectPuts(disks, k, 2)).toEqual([]);
+  });
 
 test.skipIf(!canLosePower || !LONG)("the test of direct shards fails when flushes of the shards do nothing", async () => {
   await using disks = new PowerDisks();
   disks.flushes(/chunks\/.*-0-/, "lies");
   // Either a get or a DataNode notices the lost shards first.
-  expect((await loseUnderDirectPuts(disks)).join("\n")).toMatch(/CORRUPT|shard \S+ is not repaired yet/);
+  expect((await loseUnderDirectPuts(disks, 2, 1)).join("\n")).toMatch(/CORRUPT|shard \S+ is not repaired yet/);
 });
 
 test.skipIf(!canLosePower || !LONG)("the test of power loss fails when flushes of the DataNodes do nothing", async () => {

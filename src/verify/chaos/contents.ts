@@ -22,9 +22,9 @@ export interface MediumContents {
   readonly share: number;
 }
 
-/** Most of these are large enough to be coded, and one does not divide by k. */
+/** Most of these are large enough to be coded, one does not divide by k, and the last is written as direct shards. */
 export function codedContents({ k }: Code, share = MEDIUM_SHARE): MediumContents {
-  return { sizesBytes: [INLINE_BYTES_MAX + 1, k * SHARD_BYTES_MIN, k * SHARD_BYTES_MIN + 1, k * 150_000], share };
+  return { sizesBytes: [INLINE_BYTES_MAX + 1, k * SHARD_BYTES_MIN, k * SHARD_BYTES_MIN + 1, k * 150_000, k * 530_000], share };
 }
 
 /** The id in the first bytes of a content, as 16 hex digits. Shorter contents have none. */

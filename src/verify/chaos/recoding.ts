@@ -9,11 +9,16 @@ import type { Runtime } from "../../core/ports.ts";
 /** The run's code holds for up to this time, and another scheme for up to half of it. */
 const HOLDS_MS_MAX = 16_000;
 const DROP_COPIES_AFTER_MS = 500;
+/** How often the run's code returns with direct shards. */
+const DIRECT_SHARE = 0.7;
 const POLL_MS = 200;
 const COPIES: Code = { k: 0, m: 0 };
 
 /** DataNodes under test speed up erasure coding by this factor. Otherwise that work would wait for the load to end. */
 export const STRIPES_SPEED = 50;
+
+/** A code has direct shards, as in a new store, unless it says otherwise. */
+type Scheme = Code & { readonly directShards?: boolean };
 
 export interface RecodingResult {
   readonly code: string;
@@ -30,12 +35,12 @@ export interface RecodingSchedulePorts {
 }
 
 export class RecodingSchedule {
-  readonly #code: Code;
+  readonly #code: Scheme;
   readonly #ports: RecodingSchedulePorts;
   #changes = 0;
   #shardBytes = 0;
 
-  constructor(code: Code, ports: RecodingSchedulePorts) {
+  constructor(code: Scheme, ports: RecodingSchedulePorts) {
     this.#code = code;
     this.#ports = ports;
   }
@@ -54,12 +59,12 @@ export class RecodingSchedule {
       const other = k > 2 && random.unit() < 0.5 ? { k: 2, m } : COPIES;
       while (!isOver() && (isPaused() || clock.monotonicMs() < untilMs)) await sleep(timers, POLL_MS);
       if (isOver()) return;
-      await this.change(isRunCode ? other : this.#code);
+      await this.change(isRunCode ? other : { ...this.#code, directShards: random.unit() < DIRECT_SHARE });
     }
   }
 
   /** Tries once to set the code. Faults may make it fail. */
-  async change(code: Code): Promise<void> {
+  async change(code: Scheme): Promise<void> {
     try {
       await this.#set(code);
       this.#changes += 1;
@@ -69,10 +74,11 @@ export class RecodingSchedule {
     }
   }
 
-  async #set(code: Code): Promise<void> {
+  async #set(code: Scheme): Promise<void> {
     const { client, say } = this.#ports;
     const isCopies = code.k === 0;
-    await client.setStorage(isCopies ? code : { ...code, dropCopiesAfterMs: DROP_COPIES_AFTER_MS, acceptRisk: true });
+    const settings = { directShards: true, dropCopiesAfterMs: DROP_COPIES_AFTER_MS, acceptRisk: true };
+    await client.setStorage(isCopies ? COPIES : { ...settings, ...code });
     say(`chunks are to be stored as ${formatCode(isCopies ? undefined : code)}`);
   }
 

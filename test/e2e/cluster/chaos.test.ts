@@ -100,10 +100,10 @@ describe("qdfs chaos", () => {
     expect(new Set(s3?.features.map(({ verdict }) => verdict))).toEqual(new Set(["ok"]));
   });
 
-  test.if(LONG)("with an erasure code that changes ends with the verdict ok, and with all chunks in shards", async () => {
+  test.if(LONG).each([2, 4])("with the code %d+2 ends with the verdict ok, and with all chunks in shards", async (k) => {
     using dir = scratch();
-    const { storage } = await endsWell(dir.path, 45, "--nodes", "6", "--storage", "4+2");
-    expect(storage?.code).toBe("4+2");
+    const { storage } = await endsWell(dir.path, 45, "--nodes", `${k + 2}`, "--storage", `${k}+2`);
+    expect(storage?.code).toBe(`${k}+2`);
     expect(storage?.changes).toBeGreaterThan(0);
     expect(storage?.shardBytes).toBeGreaterThan(0);
   });

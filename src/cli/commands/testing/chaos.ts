@@ -53,7 +53,7 @@ export class ChaosCommand extends QdfsCommand {
       ],
       ["Three SuperNodes, which fail over to each other", "$0 chaos --duration 60s --supernodes 3"],
       ["Also check S3, through three gateways", "$0 chaos --duration 60s --gateways 3"],
-      ["An erasure code that changes every few seconds", "$0 chaos --duration 60s --nodes 6 --storage 4+2"],
+      ["The erasure code of a new store on six disks", "$0 chaos --duration 60s --nodes 6 --storage 4+2"],
       [
         "Also check that status and health checks report outages correctly",
         "$0 chaos --duration 10s --supernodes 3 --nodes 4 --outages 4",
@@ -77,7 +77,7 @@ export class ChaosCommand extends QdfsCommand {
     description: "SPEC replication factor and quorums (default: majority; see `qdfs help supernode`)",
   });
   readonly storage = Option.String("--storage", {
-    description: "CODE an erasure code, such as 2+1, which also changes during the run (default: copies)",
+    description: "CODE an erasure code, such as 2+2, with direct shards; both also change during the run (default: copies)",
   });
   readonly faults = Option.String("--faults", {
     description: `LIST kinds of faults, separated by commas: ${Object.keys(FAULTS).join(", ")} (default: all but database-rot)`,
