@@ -177,11 +177,15 @@ function lostFiles({ files, lost = [], status, backups = [] }: Observations): re
         ...restoreHints(all, backups),
         ...(mayBeHidden ? [] : discards),
       ];
-  const rest = { count: all.length, examples: all.map(nameOf), fix };
+  const rest = { count: all.length, fix };
   const current = all.filter(({ isCurrent }) => isCurrent).length;
   const why = mayReturn ? "no DataNode can read an intact copy now" : "no DataNode has an intact copy";
-  if (current > 0) return [finding("lost-chunks", "critical", `${formatFiles(current)} cannot be read: ${why}`, rest)];
-  return [finding("lost-versions", "warning", `${formatMany(all.length, "old version")} cannot be read: ${why}`, rest)];
+  const found =
+    current > 0
+      ? finding("lost-chunks", "critical", `${formatFiles(current)} cannot be read: ${why}`, rest)
+      : finding("lost-versions", "warning", `${formatMany(all.length, "old version")} cannot be read: ${why}`, rest);
+  // The owner must restore or give up each of them, so some examples are not enough.
+  return [{ ...found, examples: all.map(nameOf) }];
 }
 
 /** A backup without a success counts too, because an unreadable file makes every run incomplete. */

@@ -83,10 +83,13 @@ class RestoredCluster {
   }
 
   /**
-   * Saves the SuperNode first, as P39 asks, and calls `meanwhile` before it saves the DataNodes. Returns the versions that were
-   * acknowledged before any disk was saved.
+   * Saves the SuperNode first, as P39 asks, and calls `meanwhile` before it saves the DataNodes, and `untilDone` before it stops
+   * them. Returns the versions that were acknowledged before any disk was saved.
    */
-  async saveAndPutBack(meanwhile = async (_: Client) => {}): Promise<ReadonlyMap<string, number>> {
+  async saveAndPutBack(
+    meanwhile = async (_: Client) => {},
+    untilDone = (): unknown => undefined,
+  ): Promise<ReadonlyMap<string, number>> {
     const { cluster } = this;
     const client = await this.client();
     for (const path of PATHS) await this.#put(client, path);
@@ -99,7 +102,7 @@ class RestoredCluster {
     const saved = await Promise.all(cluster.dataHosts.map((host) => this.#save(host)));
     await this.pause(30);
     this.#isWriting = false;
-    await Promise.all(writers);
+    await Promise.all([...writers, untilDone()]);
     for (const host of [cluster.superHost, ...cluster.dataHosts, ...cluster.clientHosts]) cluster.kill(host, "kill");
     for (const [host, disk] of saved) host.disk = disk;
     cluster.superHost.maps.map = map;
@@ -284,6 +287,51 @@ test.each(LONG ? SEEDS.slice(0, 2) : [])(
       expect(writerOf((await client.read(CHUNKED, { version })).bytes)).toBe(version);
     };
     await runtime.until(run(), 120_000);
+    expect(restored.ended).toEqual([]);
+  },
+);
+
+test.each(SEEDS.slice(0, 20))(
+  "with direct shards, a restore keeps all earlier files, and the doctor names each later one that is not whole (seed %d)",
+  async (seed) => {
+    const restored = new RestoredCluster(seed, true);
+    const run = async (): Promise<void> => {
+      const writer = await restored.client();
+      await writer.setStorage({ k: seed % 2 === 0 ? 2 : 4, m: 2, directShards: true });
+      await sleep(restored.runtime.timers, 3_000);
+      await writer.refreshMap();
+      const paths: string[] = [];
+      const putNext = () => writer.put(`/e/${paths.length}`, contentOf(paths.push(`/e/${paths.length}`), 8_192));
+      while (paths.length < 10) await putNext();
+      const earlier = [...paths];
+      const putLater = async (): Promise<void> => {
+        while (paths.length < 40) await Promise.all([putNext(), restored.pause(100)]);
+      };
+      let later: Promise<void> | undefined;
+      const safe = await restored.saveAndPutBack(
+        async () => {
+          later = putLater();
+        },
+        () => later,
+      );
+      await restored.startSuperNode();
+      await restored.startDataNodes();
+      await sleep(restored.runtime.timers, 10_000);
+      const client = await restored.client();
+      const lost = diagnose(await client.examine(100)).find(({ kind }) => kind === "lost-chunks");
+      const broken = [];
+      for (const [index, path] of paths.entries()) {
+        const outcome = await client.read(path).then(({ bytes }) => writerOf(bytes), codeOf);
+        if (earlier.includes(path)) expect([path, outcome]).toEqual([path, index + 1]);
+        else if (outcome !== index + 1 && outcome !== "NOT_FOUND") broken.push(path);
+      }
+      const isChunkedBroken = (await codeFrom(client.read(CHUNKED))) !== undefined;
+      if (isChunkedBroken) broken.push(CHUNKED);
+      expect(broken.filter((path) => !lost?.examples.some((named) => named.startsWith(`${path}@`)))).toEqual([]);
+      const version = safe.get(CHUNKED) ?? Number.NaN;
+      expect(writerOf((await client.read(CHUNKED, { version })).bytes)).toBe(version);
+    };
+    await restored.runtime.until(run(), 600_000);
     expect(restored.ended).toEqual([]);
   },
 );
