@@ -1,4 +1,4 @@
-/** A new erasure code has direct shards. A store with a code without them is offered them, until its owner turns them on or off. */
+/** A new erasure code has direct shards. A code without them is offered them, until its owner turns them on or off. */
 import { expect, test } from "bun:test";
 import { setStorage } from "../../src/cli/administration/storage.ts";
 import { shouldOfferDirectShards } from "../../src/frontends/buckets/direct-shards-offer.ts";

@@ -1,4 +1,4 @@
-/** Tells the owner of a new store how much space it has, and how many of its disks may fail. */
+/** Tells the owner of a new or grown store how much space it has, and how many of its disks may fail. */
 import { connect } from "../../client/connect.ts";
 import { deadline } from "../../core/base/concurrency/retry.ts";
 import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
@@ -15,7 +15,7 @@ const POLL_MS = 200;
 
 /** The figures come from the running cluster and not from the plan, because a SuperNode may have failed to start. */
 export async function describeLayout(
-  { address, runtime, signal }: StartedCluster,
+  { address, runtime, signal }: Pick<StartedCluster, "address" | "runtime"> & { readonly signal?: AbortSignal },
   variables: string,
 ): Promise<readonly string[]> {
   try {
@@ -25,7 +25,7 @@ export async function describeLayout(
         const status = await client.status({ eventual: true });
         const map = await newestMap(client, status);
         const layout = layoutOf(map, status);
-        if (layout === undefined && !isLate() && !signal.aborted) continue;
+        if (layout === undefined && !isLate() && !signal?.aborted) continue;
         const offersDirectShards = layout !== undefined && (await shouldOfferDirectShards(client, map));
         return formatLayout(layout, { code: map.storage, offersDirectShards, variables });
       }

@@ -170,6 +170,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   };
   const isNew = disks.directories.every(({ record }) => record === undefined);
   for (const notice of protectSecretFile(flags.clusterSecretFile, isNew)) say(notice);
+  const variables = commandVariables(own.directories[0] ?? "", port);
   const machine: Machine = new Machine({
     list,
     own,
@@ -188,15 +189,17 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
       memory: memoryOf("supernode"),
     }),
     carryOver: (admin, anonymous, wasOpen) => carryOver(admin, anonymous, { runtime, wasOpen, say }),
-    onFounding: storage === undefined && move === undefined ? (admin) => foundStorage(admin, plan.code, output) : undefined,
+    onFounding: async (admin) => {
+      if (storage === undefined && move === undefined) await foundStorage(admin, plan.code, output);
+    },
     onComplete: storage !== undefined && move === undefined ? declareStorage : undefined,
+    describeLayout: () => describeLayout({ address: machine.address, runtime }, variables),
     runtime,
     say,
   });
   for (const notice of [...command.notices, ...plan.notices]) say(notice);
   for (const text of plan.warnings) output.warning(text, { layout: text });
   warnAboutEncryption(output, encryption);
-  const variables = commandVariables(own.directories[0] ?? "", port);
   const showsRootKey = own === list[0] && wanted.s3.key === undefined;
   const { secretsFile } = flags;
   const store: Store = {

@@ -65,7 +65,7 @@ export class LiveQuorum implements QuorumChanger {
       const before = map.policy;
       const goesOn = asked.name === ADAPTIVE && before.name === ADAPTIVE && asked.n === before.n;
       const next = withQuorum(map, goesOn ? { ...asked, w: before.w, r: before.r } : asked);
-      requireCodeFits(map, next, `with ${formatQuorum(asked)}`);
+      requireCodeFits(map, [next], `with ${formatQuorum(asked)}`);
       const reply = { before, after: next.policy, ...planOf(next, totals(), partitionBytes()) };
       return { map: request.dryRun ? map : next, reply };
     });

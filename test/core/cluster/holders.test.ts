@@ -1,6 +1,7 @@
 /** The choice of holders, the limit for domains, and what a code survives. */
 
 import { describe, expect, test } from "bun:test";
+import { parseCode } from "../../../src/cli/flags/storage-flags.ts";
 import { withHolders } from "../../../src/core/cluster/capacity/holders.ts";
 import { shardHoldersOf } from "../../../src/core/cluster/capacity/storage.ts";
 import { riskOf, schemeOf, withStorage } from "../../../src/core/cluster/capacity/storage-plan.ts";
@@ -145,6 +146,20 @@ describe("a code", () => {
     expect(leavePlan(map, 1, LeaveStep.DRAIN).standing).toBe(Standing.DRAINING);
     const down = withNode(map, 2, { state: NodeState.DOWN });
     expect(() => leavePlan(down, 1, LeaveStep.DRAIN)).toThrow("without dn-1 and dn-2 (down), the erasure code does not fit");
+  });
+
+  test.each([
+    ["aaaaaa", 4, 6, "2+2"],
+    ["aabbcc", 4, 6, "2+2"],
+    ["aaaa", 2, 4, "copies"],
+    ["aaabb", 2, 5, "copies"],
+  ])("on the hosts %s with %d+2, a refused drain names a storage that allows it", (hosts, k, node, way) => {
+    const map = coded(hosts, k, 2);
+    const hint = expect.stringContaining(`first run: qdfs storage set ${way}`);
+    expect(() => leavePlan(map, node, LeaveStep.DRAIN)).toThrow(
+      expect.objectContaining({ details: expect.objectContaining({ hint }) }),
+    );
+    expect(leavePlan(withStorage(map, parseCode(way)), node, LeaveStep.DRAIN).standing).toBe(Standing.DRAINING);
   });
 
   test.each([

@@ -109,7 +109,7 @@ test.if(WITH_MACHINES)("the only SuperNode moves off a disk that is retired", as
 test.if(WITH_MACHINES)("retired machines lose their accounts, and neither rejoin nor reset the root key", async () => {
   await using network = await TestNetwork.create(5);
   const [node1, node2, node3, node4, node5] = network.machines;
-  const args = [...network.list(5), "--bucket", BUCKET];
+  const args = [...network.list(5), "--bucket", BUCKET, "--storage", "copies"];
   const { objects } = await startedCluster(network, args);
   const Statement = [{ Effect: "Allow", Principal: "*", Action: "s3:GetObject", Resource: `arn:aws:s3:::${BUCKET}/*` }];
   const client = new S3Client({

@@ -64,8 +64,10 @@ class StorageShowCommand extends ClientCommand {
     const layout = layoutOf(map, status);
     const sharesDisks = layout !== undefined && layout.fileSystems < layout.dataNodes;
     const offersDirectShards = layout !== undefined && (await shouldOfferDirectShards(client, map));
+    const isShort = (layout?.failuresWithoutLoss ?? 0) < scheme.survivesDisks;
+    const condition = sharesDisks ? " if each DataNode has its own disk" : " only once all disks are up and have their data";
     const words = [
-      `${formatScheme(scheme)}${sharesDisks && scheme.survivesDisks > 0 ? " if each DataNode has its own disk" : ""}`,
+      `${formatScheme(scheme)}${isShort ? condition : ""}`,
       ...(scheme.k === 0 ? [] : formatDropTime(scheme)),
       ...(scheme.directShards ? [DIRECT_SHARDS] : []),
       ...formatStorageStatus(status.storage),

@@ -56,6 +56,9 @@ export class MinioServerCommand extends UpCommand {
       machine. A new cluster answers 503 until all machines have joined. To add disks or machines, extend the list and restart.
       On these machines, root and the owner of the directories need no token. See docs/start/cluster.md.
 
+      A new store takes the erasure code 2+2 from four disks, and 4+2 from six, if that survives any two disks and gives more
+      space than copies. --storage overrides that. See docs/operations/erasure-coding.md.
+
       A new store on a single machine runs a SuperNode on each of up to three disks, so that it serves without any one of them.
       With five copies, which MINIO_STORAGE_CLASS_STANDARD=EC:4 also asks for, it runs five, and serves without any two disks.
       --supernodes changes the number for an existing store, and the store remembers it.

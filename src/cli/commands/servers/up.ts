@@ -90,7 +90,8 @@ export class UpCommand extends GatewayCommand {
     description: "SPEC replication factor and quorums, as in n=3,w=2,r=2 (see `qdfs help supernode`)",
   });
   readonly storage = Option.String("--storage", {
-    description: "CODE copies, or an erasure code as in 4+2 (default: unchanged, initially copies; see `qdfs help storage`)",
+    description:
+      "CODE copies, or an erasure code as in 4+2 (default: unchanged; a new store has copies, unless it lists four disks or more; see `qdfs help storage`)",
   });
   readonly dropCopiesAfter = storageOptions.dropCopiesAfter();
   readonly directShards = storageOptions.directShards();

@@ -89,7 +89,7 @@ function drainPlan(map: ClusterMap, node: Node): LeavePlan {
   const down = placeable(map).filter(({ number, state }) => state === NodeState.DOWN && number !== node.number);
   const up = down.reduce((next, { number }) => withStanding(next, number, Standing.REPLACED), map);
   const absent = [nodeName(node.number), ...down.map(({ number }) => `${nodeName(number)} (down)`)];
-  requireCodeFits(up, withStanding(up, node.number, Standing.DRAINING), `without ${andList(absent)}`);
+  requireCodeFits(up, [withStanding(up, node.number, Standing.DRAINING)], `without ${andList(absent)}`);
   return planned(map, node, Standing.DRAINING);
 }
 

@@ -5,7 +5,8 @@ import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { shellCommand } from "../../base/shell.ts";
 import { andList } from "../../base/text.ts";
 import { formatCopies, formatMany } from "../../base/units.ts";
-import { type ClusterMap, LeaveStep, NodeState, Standing } from "../../wire/generated/messages.ts";
+import { type ClusterMap, LeaveStep, type Node, NodeState, Standing } from "../../wire/generated/messages.ts";
+import { requireCodeFits } from "../capacity/storage-plan.ts";
 import { salvageAdvice } from "../map/salvage.ts";
 import { deadOf, placeable } from "../map/standing.ts";
 import { hasSeveral, superNodesOf } from "../map/supernodes.ts";
@@ -46,6 +47,10 @@ export function planRetirement(map: ClusterMap, machine: string, isDead: boolean
       hint: salvageAdvice(map) ?? hint,
     });
   }
+  const drain = (before: ClusterMap, { number }: Node): ClusterMap => withStanding(before, number, Standing.DRAINING);
+  // The advice must hold for all disks of the machine, and not only for the first one that cannot be drained.
+  const steps = nodes.map((_, index) => nodes.slice(0, index + 1).reduce(drain, map));
+  if (!isDead && nodes.every(({ state }) => state !== NodeState.DOWN)) requireCodeFits(map, steps, `without ${machine}`);
   let after = map;
   for (const { number, state } of nodes) {
     const name = nodeName(number);

@@ -61,6 +61,8 @@ export class ClusterTasks {
   #hasPredecessor = false;
   /** The map up to which DataNodes from outside the list were reported. */
   #reported: ClusterMap | undefined;
+  /** Whether the list has added disks, and the layout with them has not been described yet. */
+  #hasAddedDisks = false;
   /** How many rounds have reached the leader, and up to which round a command waits. */
   #rounds = 0;
   #awaitedRounds = 0;
@@ -92,6 +94,7 @@ export class ClusterTasks {
         this.#hasPredecessor ||
         this.#onComplete !== undefined ||
         servers.hasNewcomers ||
+        (this.#hasAddedDisks && performance.now() - startedMs < IDLE_MS) ||
         this.#rounds < this.#awaitedRounds ||
         state.record.copies < copiesFor(this.#options.list);
       if (isBusy) this.#options.runtime.rest?.use("the machine has a task");
@@ -136,6 +139,7 @@ export class ClusterTasks {
     const { record, directories } = this.#member.state;
     const count = countDisks(list) - nodes.length - goneDirectories(map, directories).length;
     if (record.isFounding || count <= 0) return;
+    this.#hasAddedDisks = true;
     const dataNodes = directories.flatMap((directory) => directory.dataNodes);
     const wanted = Math.max(policy.n, parseQuorumSpec(quorum).n);
     const isGrowing = record.copies < copiesFor(list);
@@ -201,9 +205,16 @@ export class ClusterTasks {
     if (isGrowing) await this.#addCopies(state, client, map);
     await this.#onComplete?.(client);
     this.#onComplete = undefined;
+    await this.#reportGrownLayout();
     if (own !== list[0] || !state.record.isFounding) return;
-    await this.#options.onFounding?.(client);
+    await this.#options.onFounding(client);
     state.update({ isFounding: false });
+  }
+
+  async #reportGrownLayout(): Promise<void> {
+    if (!this.#hasAddedDisks) return;
+    this.#hasAddedDisks = false;
+    for (const line of await this.#options.describeLayout()) this.#options.say(line);
   }
 
   /** A new store tolerates the loss of a disk from its first request on, unless a further SuperNode cannot start. */

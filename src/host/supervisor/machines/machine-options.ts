@@ -40,7 +40,9 @@ export interface MachineOptions {
    */
   readonly onComplete: ((admin: Client) => Promise<void>) | undefined;
   /** The same for a new cluster only. The founding does not end, and no machine serves S3, until it has succeeded. */
-  readonly onFounding: ((admin: Client) => Promise<void>) | undefined;
+  readonly onFounding: (admin: Client) => Promise<void>;
+  /** Lines about the usable space, and how to get more. They are shown when added disks have joined. */
+  readonly describeLayout: () => Promise<readonly string[]>;
   readonly runtime: Runtime;
   /** Shows a text. `server`: the child that wrote this line on stderr. */
   readonly say: (text: string, server?: string) => void;
