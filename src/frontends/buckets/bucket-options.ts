@@ -2,7 +2,7 @@
 
 import { QdfsError } from "../../core/base/errors.ts";
 import { DAY_MS, parseDuration, parseSize } from "../../core/base/units.ts";
-import { withIgnoredAcls } from "../../core/bucket-settings/acl-consent.ts";
+import { publicAclsOption, withIgnoredAcls } from "../../core/bucket-settings/acl-consent.ts";
 import { aclsInForce, type BucketSettings } from "../../core/bucket-settings/settings.ts";
 import type { Buckets } from "./buckets.ts";
 import { statusOf } from "./versions.ts";
@@ -86,6 +86,9 @@ export async function applyOptions(buckets: Buckets, name: string, options: Buck
   const { publicRead, ignoresAcls, isVersioned, hasTrash, quotaBytes, isStrict, dropsSlashes } = options;
   if (hasTrash !== undefined) await buckets.changeEverywhere(name, () => ({ hasNoTrash: hasTrash ? undefined : true }), by);
   if (isVersioned !== undefined) await buckets.setVersioning(name, isVersioned, by);
+  // Otherwise the next upload with a public ACL would publish again.
+  if (publicRead === false && ignoresAcls === undefined && publicAclsOption(await buckets.requireCurrent(name)) === "honor")
+    await buckets.changeEverywhere(name, (own) => withIgnoredAcls(own, true), by);
   if (publicRead !== undefined) await buckets.setPublicRead(name, publicRead, by);
   if (publicRead && options.isExclusive) await buckets.change(name, () => ({ publicGrants: undefined }), by);
   if (ignoresAcls !== undefined) await buckets.changeEverywhere(name, (own) => withIgnoredAcls(own, ignoresAcls), by);

@@ -1,9 +1,11 @@
 /** A bucket ignores public ACLs until its owner turns them on. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
+import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { bucketName } from "../../../src/core/base/register-name.ts";
 import { storesPublicAcls } from "../../../src/core/bucket-settings/acl-consent.ts";
 import { decodeSettings, defaultSettings, encodeSettings } from "../../../src/core/bucket-settings/settings.ts";
-import { parseOptions } from "../../../src/frontends/buckets/bucket-options.ts";
+import { applyOptions, parseOptions } from "../../../src/frontends/buckets/bucket-options.ts";
+import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { checkOptions } from "../../../src/frontends/buckets/check-options.ts";
 import { xml } from "../../../src/frontends/s3-protocol/xml.ts";
 import { parseSavedSettings, settingsOf } from "../../../src/host/backup/settings/saved-settings.ts";
@@ -37,6 +39,15 @@ const STEPS = {
   "no-block": (bucket: string) => s3.send("DELETE", `/${bucket}?publicAccessBlock`),
   flag: (bucket: string) => s3.honorAcls(bucket),
 };
+
+test.concurrent("--public none keeps later uploads private, unless --public-acls honor comes with it", async () => {
+  await s3.send("PUT", "/closing");
+  const set = (flags: object) => applyOptions(new Buckets(s3.client, realRuntime("quiet")), "closing", parseOptions(flags), "");
+  await set({ public: "none", publicAcls: "honor" });
+  expect(await isPublished("closing/a")).toBe(true);
+  await set({ public: "none" });
+  expect([await isPublished("closing/b"), await anonymous("closing/a")]).toEqual([false, 403]);
+});
 
 test.concurrent("a new bucket ignores the ACLs of CreateBucket and of uploads, and refuses explicit ones", async () => {
   expect((await s3.send("PUT", "/created", "", PUBLIC)).status).toBe(200);
