@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { chmodSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { protectSecretFile } from "../../src/cli/machines/machine-flags.ts";
-import { secretsFileFor, writeSecrets } from "../../src/cli/serve/secrets-file.ts";
+import { retireRootKey, secretsFileFor, writeSecrets } from "../../src/cli/serve/secrets-file.ts";
 import { temporaryDirs } from "../support/temporary-dirs.ts";
 
 const temporaryDir = temporaryDirs();
@@ -37,6 +37,22 @@ test("the secrets of an encrypted store stay off its disk, also if the user has 
     rmSync(dirname(file), { recursive: true });
   }
 });
+
+test.each([false, true])(
+  "a root key that has ended is marked as replaced, and other secrets stay (encrypted: %p)",
+  (isEncrypted) =>
+    withSettingsIn(temporaryDir(), () => {
+      const [data, key] = [temporaryDir(), { accessKey: "A", secretKey: "b" }];
+      const file = secretsFileFor(undefined, data, isEncrypted);
+      writeSecrets(file, { recoveryKey: "r", ...key });
+      retireRootKey(undefined, data, key);
+      expect(readFileSync(file, "utf8")).not.toContain("replaced");
+      retireRootKey(undefined, data, { ...key, secretKey: "supplied" });
+      expect(readFileSync(file, "utf8")).toBe(
+        "QDFS_RECOVERY_KEY=r\n# replaced: QDFS_S3_ACCESS_KEY=A\n# replaced: QDFS_S3_SECRET_KEY=b\n",
+      );
+    }),
+);
 
 test("a start closes the file of the cluster secret to other users, and leaves a private one alone", () => {
   const file = join(temporaryDir(), "secret");

@@ -63,7 +63,7 @@ export function moveSecretsOutside(dataDir: string): string | undefined {
 
 /** The disk of an encrypted store must hold no readable secret, so the file is among the user's settings. */
 export function secretsFileOutside(dataDir: string): string {
-  const name = `secrets-${createHash("sha256").update(resolve(dataDir)).digest("hex").slice(0, 8)}`;
+  const name = outsideName(dataDir);
   const settings = dirname(clustersFile());
   try {
     mkdirSync(settings, { recursive: true, mode: 0o700 });
@@ -77,6 +77,10 @@ export function secretsFileOutside(dataDir: string): string {
   } catch {
     return join(settings, name); // A start that has a secret to write reports why it cannot.
   }
+}
+
+function outsideName(dataDir: string): string {
+  return `secrets-${createHash("sha256").update(resolve(dataDir)).digest("hex").slice(0, 8)}`;
 }
 
 /**
@@ -109,6 +113,20 @@ export function writeSecrets(file: string, secrets: Secrets): void {
   const nameOf = (line: string) => line.split("=", 1)[0];
   const kept = before.map((line) => (added.some((one) => nameOf(one) === nameOf(line)) ? `# replaced: ${line}` : line));
   writeDurably(file, Buffer.from(`${[...kept, ...added].join("\n")}\n`));
+}
+
+/** Marks the root key in a server's secrets file as replaced, unless it is `inForce`. @throws QdfsError LOCAL_FILE */
+export function retireRootKey(named: string | undefined, dataDir: string, inForce: Secrets): void {
+  const files = named
+    ? [named]
+    : [join(resolve(dataDir), GENERATED_SECRETS), join(dirname(clustersFile()), outsideName(dataDir))];
+  const fields = ["accessKey", "secretKey"] as const;
+  for (const file of files) {
+    const lines = linesOf(file);
+    const ofKey = lines.filter((line) => fields.some((field) => line.startsWith(`${NAMES[field]}=`)));
+    if (ofKey.every((line) => fields.some((field) => line === `${NAMES[field]}=${shellQuote(inForce[field] ?? "")}`))) continue;
+    writeDurably(file, Buffer.from(`${lines.map((line) => (ofKey.includes(line) ? `# replaced: ${line}` : line)).join("\n")}\n`));
+  }
 }
 
 function linesOf(file: string): readonly string[] {

@@ -11,7 +11,7 @@ import type { Output } from "../output/output.ts";
 import { exportLines } from "./export-line.ts";
 import type { OpenFront } from "./front.ts";
 import { accessOf, formatAccess } from "./s3-access.ts";
-import { printsSecrets, requireWritable, type Secrets, secretsFileFor, writeSecrets } from "./secrets-file.ts";
+import { printsSecrets, requireWritable, retireRootKey, type Secrets, secretsFileFor, writeSecrets } from "./secrets-file.ts";
 import { localUrl } from "./service-command.ts";
 
 export interface ReportOptions {
@@ -93,6 +93,7 @@ export class StartReport {
     const isGenerated = front !== undefined && this.#options.showsRootKey && isGeneratedKey(front.s3);
     const isKeyShown = isGenerated && this.#printsSecrets;
     const link = front?.page === undefined ? page : `${localUrl(front.page)} (sign in with the root key)`;
+    if (front?.s3.secretKey) this.#retireOtherKey(serving, front.s3);
     const { admin, join, recoveryKey } = this.#founded ?? {};
     this.#founded = undefined;
     const words = [
@@ -128,6 +129,17 @@ export class StartReport {
     } catch (error) {
       if (!isOperatingFailure(error)) throw error;
       return [`The generated root key could not be saved (${messageOf(error)}). A start on a terminal prints it`];
+    }
+  }
+
+  /** Scripts read the secrets file, so it must not offer a key that has ended. A failure does not stop the server. */
+  #retireOtherKey(serving: readonly ReadyLine[], key: Secrets): void {
+    try {
+      for (const top of new Set(serving.map(({ dataDir }) => dirname(dataDir))))
+        retireRootKey(this.#options.secretsFile, top, key);
+    } catch (error) {
+      if (!isOperatingFailure(error)) throw error;
+      this.#output.notice(`the file of generated secrets may still have an earlier root key: ${messageOf(error)}`);
     }
   }
 
