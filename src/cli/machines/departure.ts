@@ -2,7 +2,7 @@
 
 import type { Client } from "../../client/client.ts";
 import { tokenIn } from "../../core/access/token.ts";
-import { codeOf } from "../../core/base/errors.ts";
+import { codeOf, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
 import { accountsOf, nodesOn, sharesLabel } from "../../core/cluster/membership/machines.ts";
@@ -21,9 +21,12 @@ export async function revokeMachine(
   addresses: readonly string[] = [],
 ): Promise<readonly string[]> {
   if (sharesLabel(map, machine))
-    output.warning(`the accounts of ${machine} are named like another machine's, and stay valid. See \`qdfs token ls\``, {
-      machine,
-    });
+    output.failLater(
+      new QdfsError("INCOMPLETE", `the accounts of ${machine} are named like another machine's, and stay valid`, {
+        machine,
+        hint: "find them with `qdfs token ls`, and revoke them",
+      }),
+    );
   // The token in `addresses`, with which the client has connected, may be one of these accounts. It is revoked last.
   const token = tokenIn(addresses);
   const rank = (account: Account): number => Number(token !== undefined && isAccountOf(account, token));

@@ -43,10 +43,12 @@ export async function runRestore(admin: Administrator, source: Source, options: 
     .finally(progress.stop);
   const { failed } = report;
   output.row({ generation, startedAtMs, savedAtMs: finishedAtMs, dryRun, ...result, failed }, summaryOf(result, dryRun));
-  if (result.skippedVersions > 0)
-    warn(
-      `${formatMany(result.skippedVersions, "old version")} cannot be restored below existing files, or into a bucket without versioning. --into with a new bucket restores all versions`,
-    );
+  if (result.skippedVersions > 0) {
+    const skipped = `${formatMany(result.skippedVersions, "old version")} cannot be restored below existing files, or into a bucket without versioning. --into with a new bucket restores all versions`;
+    // In their own place, only the current versions are restored, and older ones may have been deleted on purpose.
+    if (options.into === undefined) warn(skipped);
+    else output.failLater(new QdfsError("INCOMPLETE", skipped));
+  }
   // Without a bucket, --activate would also declare the whole store restored.
   const activation = shellCommand`qdfs restore-backup --activate ${path === ROOT ? [] : result.pausedBuckets.map((one) => `/${one}`)}`;
   if (result.pausedBuckets.length > 0 && !dryRun)
@@ -89,11 +91,17 @@ async function takeOver({ client }: Administrator, dryRun: boolean, output: Outp
   try {
     const { unfinished } = await readRestoreRecord(client);
     for (const restore of unfinished)
-      output.warning(`a restore has not finished. Run \`${finishingCommand(restore)}\`, and then --activate again`, {});
+      output.failLater(
+        new QdfsError(
+          "INCOMPLETE",
+          `a restore has not finished. Run \`${finishingCommand(restore)}\`, and then --activate again`,
+        ),
+      );
     if (unfinished.length === 0 && !dryRun) await changeRestoreRecord(client, () => ({ hasTakenOver: true }));
   } catch (error) {
     if (codeOf(error) !== "ACCESS_DENIED") throw error;
-    output.warning("restores treat this store as a replacement until an administrator runs --activate or --adopt", {});
+    const message = "restores treat this store as a replacement until an administrator runs --activate or --adopt";
+    output.failLater(new QdfsError("ACCESS_DENIED", message));
   }
 }
 

@@ -18,7 +18,12 @@ const USERS = DOCS + user("anna", "ANNA_SECRET") + user("bert", "BERT_SECRET") +
 const EXPIRY = 'lifecycle.Rules = [{ Status = "Enabled", Filter.Prefix = "", Expiration.Days = 30 }]\n';
 
 const reads = (store, ...keys) => Promise.all(keys.map((key) => store.status(key, "GET", "/docs/a")));
-const activate = (store, path = "/") => runActivation(store.admin, path, false, { text() {}, row() {}, warning() {} });
+/** Returns the codes of what the activation has left undone. */
+async function activate(store, path = "/") {
+  const codes = [];
+  await runActivation(store.admin, path, false, { text() {}, row() {}, failLater: ({ code }) => codes.push(code) });
+  return codes;
+}
 
 async function datesOf(store, bucket: string, key = "a"): Promise<readonly string[]> {
   return (await store.ok("GET", `/${bucket}?versions&prefix=${key}`)).text.match(/<LastModified>[^<]+/g) ?? [];
@@ -169,7 +174,7 @@ test("a store with older files gets no users by default, and after --activate it
   await used.client.put("/busy/a", Buffer.from("x"), { originalAtMs: 1e12 });
   const source = await lost.save();
   expect(await used.restore(source, { path: "/other" })).toMatchObject({ buckets: 1, users: 0 });
-  await activate(used);
+  expect(await activate(used)).toEqual([]);
   expect(await used.restore(source)).toMatchObject({ buckets: 0, users: 0 });
   expect((await used.buckets.readSettings("docs")).quotaBytes).toBe(2 ** 30);
 });
@@ -184,7 +189,7 @@ test("the doctor reports an interrupted restore, and --adopt refuses until it ha
   await expect(store.restore(source)).rejects.toThrow("stopped");
   spy.mockRestore();
   await store.restore(source, { path: "/other" });
-  await activate(store);
+  expect(await activate(store)).toEqual(["INCOMPLETE"]);
   expect(await findings()).toMatchObject([{ kind: "restore-unfinished" }]);
   const adoption = { adopts: true, accepts: false };
   await expect(store.save(adoption)).rejects.toThrow('the restore of "/" has not finished');
