@@ -1,6 +1,7 @@
 /** What counts against the quota of a bucket, for gateways, the web console and mounts. The SuperNode counts the bytes. */
 
 import type { Client } from "../../client/client.ts";
+import { QdfsError } from "../../core/base/errors.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import type { BucketSettings } from "../../core/bucket-settings/settings.ts";
 import { ownKeepMs } from "../../core/cluster/retention/mirror-keep.ts";
@@ -23,11 +24,24 @@ export async function countedBytes(client: Client, bucket: string, settings: Quo
   return currentBytes + noncurrentBytes;
 }
 
+/** A bucket that has never been counted may be full, so a write cannot go on without this count. @throws QdfsError */
+export async function firstCount<Result>(bucket: string, counting: Promise<Result>): Promise<Result> {
+  try {
+    return await counting;
+  } catch (error) {
+    if (!(error instanceof QdfsError)) throw error;
+    const message = `the bucket ${bucket} has a quota, but its size is unknown, so nothing was done: ${error.message}`;
+    throw new QdfsError(error.code, message, { bucket, rule: "quota" });
+  }
+}
+
 interface Counts {
   lastBytes?: number | undefined;
   running?: Promise<unknown>;
   /** The count that begins when the running one has ended. */
   next?: Promise<number | undefined> | undefined;
+  /** The count without a time limit, for callers that have no earlier one to go by. */
+  first?: Promise<number> | undefined;
 }
 
 /**
@@ -46,10 +60,7 @@ export class BucketSizes {
 
   /** Returns `countedBytes`. If no SuperNode answers in time, it returns the last count, or undefined if there is none. */
   async of(bucket: string, settings: QuotaSettings = { versioned: [] }): Promise<number | undefined> {
-    // A change of the rules takes effect at once.
-    const key = `${bucket}/${settings.versioned.length}/${ownKeepMs(settings.keep)}`;
-    const counts = this.#counts.get(key) ?? {};
-    this.#counts.set(key, counts);
+    const counts = this.#countsOf(bucket, settings);
     counts.next ??= Promise.allSettled([counts.running]).then(async () => {
       counts.next = undefined;
       counts.running = this.#requests.ask(async () => {
@@ -59,5 +70,25 @@ export class BucketSizes {
       return counts.lastBytes;
     });
     return await counts.next;
+  }
+
+  /** Like `of`, but waits for a count if there is no earlier one. @throws QdfsError as `firstCount` */
+  async require(bucket: string, settings: QuotaSettings): Promise<number> {
+    const known = await this.of(bucket, settings);
+    if (known !== undefined) return known;
+    const counts = this.#countsOf(bucket, settings);
+    counts.first ??= firstCount(bucket, countedBytes(this.#client, bucket, settings)).finally(() => {
+      counts.first = undefined;
+    });
+    counts.lastBytes = await counts.first;
+    return counts.lastBytes;
+  }
+
+  #countsOf(bucket: string, settings: QuotaSettings): Counts {
+    // A change of the rules takes effect at once.
+    const key = `${bucket}/${settings.versioned.length}/${ownKeepMs(settings.keep)}`;
+    const counts = this.#counts.get(key) ?? {};
+    this.#counts.set(key, counts);
+    return counts;
   }
 }

@@ -153,11 +153,11 @@ export class ObjectWrite {
     await this.#store.buckets.requireStored(this.#bucket);
   }
 
-  /** Returns undefined if there is no quota. While the size of the bucket is not available, the bucket counts as empty. */
+  /** Returns undefined if there is no quota. */
   async #quotaCheck(): Promise<((sizeBytes: number) => void) | undefined> {
     const { quotaBytes } = this.settings;
     if (quotaBytes === undefined) return undefined;
-    const usedBytes = (await this.#store.buckets.usedBytes(this.#bucket, this.settings)) ?? 0;
+    const usedBytes = await this.#store.buckets.requireUsedBytes(this.#bucket, this.settings);
     const keepsVersions = countsOldVersions(this.settings);
     const replaced = keepsVersions ? undefined : await currentVersion(this.#store, this.#path);
     return (sizeBytes) => {

@@ -20,7 +20,7 @@ import type { Version } from "../../core/wire/generated/messages.ts";
 import { bucketOf } from "./bucket-name.ts";
 import { BucketSizes } from "./bucket-sizes.ts";
 import { isBucketMarker, refuseIfBucketStays } from "./emptied.ts";
-import { hasBindingRule, KnownRules } from "./known-rules.ts";
+import { KnownRules, mayBind } from "./known-rules.ts";
 import { bindingSettings, defaultRetention, fitsQuota, growthBytes, WRITE_RULES } from "./object-writes.ts";
 import { RecentValues } from "./recent.ts";
 import { currentVersion } from "./versions.ts";
@@ -144,17 +144,22 @@ class RuleGuard implements WriteGuard {
     check.release?.();
   }
 
-  /** Applies the rules that hold for every change, including deletions. @throws QdfsError NOT_ALLOWED, QUORUM_UNAVAILABLE */
+  /** Applies the rules that hold for every change, including deletions. @throws QdfsError NOT_ALLOWED; as a read */
   async #begin(bucket: string, budgetMs: number): Promise<Check> {
-    const { settings, failure } = await this.#rules.of(bucket, budgetMs);
+    const known = await this.#rules.of(bucket, budgetMs);
+    const { settings, failure } = known;
     const binding = settings && bindingSettings(WRITE_RULES.client, settings);
     const { bypasses } = this.#purpose;
     const warnings: RuleWarning[] = [];
     if (failure !== undefined) {
       const [rule, what] = ["unreadableSettings", `the settings of the bucket ${bucket} cannot be read`] as const;
-      if (hasBindingRule(settings) && !bypasses.includes(rule))
-        throw new QdfsError("QUORUM_UNAVAILABLE", `${what}, so nothing was done: ${failure}`, { bucket, rule });
-      warnings.push({ bucket, rule, message: `${what}, so the change may have bypassed its rules: ${failure}` });
+      if (mayBind(known) && !bypasses.includes(rule))
+        throw new QdfsError(failure.code, `${what}, so nothing was done: ${failure.message}`, {
+          ...failure.details,
+          bucket,
+          rule,
+        });
+      warnings.push({ bucket, rule, message: `${what}, so the change may have bypassed its rules: ${failure.message}` });
     }
     if (binding?.copyOf !== undefined && !bypasses.includes("readOnlyCopy")) throw readOnlyRefusal(bucket);
     if (settings?.copyOf !== undefined) {
@@ -201,7 +206,9 @@ class RuleGuard implements WriteGuard {
     if (settings?.quotaBytes === undefined || sizeBytes === 0) return;
     const { quotaBytes } = settings;
     const isBound = this.#isBoundByQuota(check);
-    const count = async (): Promise<{ usedBytes: number }> => ({ usedBytes: (await this.#sizes.of(bucket, settings)) ?? 0 });
+    const count = async (): Promise<{ usedBytes: number }> => ({
+      usedBytes: isBound ? await this.#sizes.require(bucket, settings) : ((await this.#sizes.of(bucket, settings)) ?? 0),
+    });
     const totals = this.#reservations.get(bucket) ?? { reservedBytes: 0, releasedBytes: 0 };
     this.#reservations.set(bucket, totals);
     const countedBytes = totals.releasedBytes; // the count includes all writes that have ended before it begins

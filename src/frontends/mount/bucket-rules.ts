@@ -64,9 +64,10 @@ export class BucketRules {
       this.#warnOnce("the bucket's settings cannot be read, so writes may bypass its rules", bucket);
   }
 
-  /** Call this before a version is stored. @throws QdfsError as `requireWritable`; as `of` if a rule binds all writers */
+  /** Call this before a version is stored. @throws QdfsError as `requireWritable`; as `of` if a rule may bind all writers */
   async requireStorable(path: Path): Promise<void> {
-    if (hasBindingRule(this.#last.get(bucketOf(path) ?? "")?.settings)) await this.of(path);
+    const last = this.#last.get(bucketOf(path) ?? "");
+    if (last === undefined || hasBindingRule(last.settings)) await this.of(path);
     await this.requireWritable(path);
   }
 

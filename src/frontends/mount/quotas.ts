@@ -11,7 +11,7 @@ import { countsOldVersions } from "../../core/cluster/retention/mirror-keep.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { BestEffortRequests } from "../buckets/best-effort.ts";
 import { bucketOf } from "../buckets/bucket-name.ts";
-import { countedBytes, SIZE_TIMEOUT_MS } from "../buckets/bucket-sizes.ts";
+import { countedBytes, firstCount, SIZE_TIMEOUT_MS } from "../buckets/bucket-sizes.ts";
 import { fitsQuota, growthBytes } from "../buckets/object-writes.ts";
 import type { BucketRules } from "./bucket-rules.ts";
 import { MountError } from "./errors.ts";
@@ -29,6 +29,8 @@ interface Size {
   /** When the last count began, by the monotonic clock. */
   countedMs: number;
   keepsVersions: boolean;
+  /** Whether a count has ever succeeded. */
+  isKnown?: true;
 }
 
 export interface Quota {
@@ -58,7 +60,7 @@ export class Quotas {
   async of(path: Path): Promise<Quota | undefined> {
     const settings = await this.#rules.lastKnown(path);
     if (settings?.quotaBytes === undefined) return undefined;
-    return { quotaBytes: settings.quotaBytes, usedBytes: await this.#usedBytes(path, settings, SIZE_KNOWN_MS) };
+    return { quotaBytes: settings.quotaBytes, usedBytes: await this.#usedBytes(path, settings, SIZE_KNOWN_MS, "optional") };
   }
 
   /** To be called before a change that leaves an open file with this size. @throws MountError EDQUOT */
@@ -87,7 +89,8 @@ export class Quotas {
     const { quotaBytes = Number.POSITIVE_INFINITY } = settings;
     if (moreBytes <= 0) return;
     // Before a write is refused, the bucket is counted again, because somebody may just have made room.
-    for (const ageMs of [knownMs, 0]) if (fitsQuota(quotaBytes, await this.#usedBytes(path, settings, ageMs), moreBytes)) return;
+    for (const ageMs of [knownMs, 0])
+      if (fitsQuota(quotaBytes, await this.#usedBytes(path, settings, ageMs, "required"), moreBytes)) return;
     throw new MountError("EDQUOT", `the bucket ${bucketOf(path)} has no room for more of ${path}`);
   }
 
@@ -105,12 +108,13 @@ export class Quotas {
   }
 
   /** The bucket's usage, recounted if the last count is `ageMs` old. If no SuperNode answers, the last count is used. */
-  async #usedBytes(path: Path, settings: BucketSettings, ageMs: number): Promise<number> {
+  async #usedBytes(path: Path, settings: BucketSettings, ageMs: number, count: "required" | "optional"): Promise<number> {
     const bucket = bucketOf(path) ?? "";
     const size = this.#sizes.get(bucket) ?? { usedBytes: 0, addedBytes: 0, countedMs: -Infinity, keepsVersions: false };
     this.#sizes.set(bucket, size);
     size.keepsVersions = countsOldVersions(settings);
-    if (this.#clock.monotonicMs() - size.countedMs >= ageMs)
+    if (count === "required" && !size.isKnown) await firstCount(bucket, this.#count(bucket, settings, size));
+    else if (this.#clock.monotonicMs() - size.countedMs >= ageMs)
       await this.#bestEffort.ask(() => this.#count(bucket, settings, size));
     const open = this.#open.values().filter((node) => bucketOf(node.path) === bucket);
     return open.reduce((sum, node) => sum + pendingBytes(node, size.keepsVersions), size.usedBytes);
@@ -121,6 +125,7 @@ export class Quotas {
     try {
       const counted = await countedBytes(this.#client, bucket, settings);
       size.usedBytes = counted + size.addedBytes - addedBytes;
+      size.isKnown = true;
     } finally {
       size.countedMs = beganMs;
     }

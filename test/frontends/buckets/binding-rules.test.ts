@@ -7,6 +7,7 @@ import { type Client, connect } from "../../../src/client/connect.ts";
 import { deriveCredential } from "../../../src/core/access/file-credential.ts";
 import { keyFromSeed, SEED_BYTES } from "../../../src/core/access/keys.ts";
 import { tokenIn } from "../../../src/core/access/token.ts";
+import { Exit } from "../../../src/core/base/errors.ts";
 import { bucketName } from "../../../src/core/base/register-name.ts";
 import { LOCK } from "../../../src/core/cluster/retention/locks.ts";
 import { SETTINGS_KNOWN_MS } from "../../../src/core/limits.ts";
@@ -197,7 +198,9 @@ test.each([
   expect([warned, (await admin.head(`/${purpose}/b`)).headers[LOCK.MODE]]).toEqual([["quota"], mode]);
 });
 
-test("unreadable settings stop only S3 and a writer that has seen a binding rule", async () => {
+test("unreadable settings stop every writer, unless it has seen that the bucket has no rule", async () => {
+  const carefree = await open();
+  await carefree.put("/damaged/a", CONTENT);
   await store("damaged", BUCKETS["strict-roomy"]);
   const informed = await open();
   await informed.put("/damaged/a", CONTENT);
@@ -205,7 +208,21 @@ test("unreadable settings stop only S3 and a writer that has seen a binding rule
   await Bun.sleep(SETTINGS_KNOWN_MS);
   await expect(informed.put("/damaged/b", CONTENT)).rejects.toMatchObject({ details: { rule: "unreadableSettings" } });
   expect((await served.s3.send("PUT", "/damaged/b", CONTENT)).status).toBeGreaterThanOrEqual(500);
-  expect((await (await open()).put("/damaged/b", CONTENT)).warnings).toMatchObject([{ rule: "unreadableSettings" }]);
+  await expect((await open()).put("/damaged/b", CONTENT)).rejects.toMatchObject({ details: { rule: "unreadableSettings" } });
+  expect((await carefree.put("/damaged/b", CONTENT)).warnings).toMatchObject([{ rule: "unreadableSettings" }]);
+});
+
+test("a dry run is refused like the real command", async () => {
+  await put("/plain/dry/a");
+  const exitOf = async (role: "reader" | "editor", ...args: string[]) => {
+    const account = { name: `dry-${randomBytes(4).toString("hex")}`, role, prefixes: ["/plain/dry"], untilMs: 0 };
+    const { token } = await newToken(admin, [served.address], account);
+    return (await runCli([...args, "--dry-run", "--supernode", token])).exit;
+  };
+  expect(await exitOf("editor", "rm", "/plain/dry/a")).toBe(Exit.DONE);
+  expect(await exitOf("reader", "rm", "/plain/dry/a")).toBe(Exit.DENIED);
+  expect(await exitOf("editor", "cp", "/plain/dry/a", "/plain/dry/b")).toBe(Exit.DONE);
+  expect(await exitOf("editor", "cp", "-T", "/plain/dry/a", "/plain/outside")).toBe(Exit.DENIED);
 });
 
 test("the library and a mount neither remove the directory of a bucket, nor move a private bucket into a public one", async () => {

@@ -1,5 +1,7 @@
 /** A bucket exceeds its quota by at most the uploads under way. All times are simulated. */
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
+import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
+import { QdfsError } from "../../../src/core/base/errors.ts";
 import { bucketName } from "../../../src/core/base/register-name.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { ObjectWrite, WRITE_RULES } from "../../../src/frontends/buckets/object-writes.ts";
@@ -47,4 +49,39 @@ test("the parallel writes of one client fill a strict quota exactly, and can all
   const stored = await storedOf(Array.from({ length: 40 }, (_, index) => `/small/${index}`));
   expect(stored).toHaveLength(10);
   expect(await storedOf(stored)).toEqual(stored);
+});
+
+test("a full bucket whose size is slow or unavailable does not count as empty", async () => {
+  const cluster = new MemoryCluster({ n: 1, w: 1, r: 1, nodes: 1 });
+  const plain = await cluster.client();
+  await cluster.until(new Buckets(plain, cluster.runtime).create("small", "", false, { quotaBytes: 10 }));
+  await cluster.until(plain.put("/small/a", Buffer.alloc(10)));
+  const refusals = () => {
+    const gateway = { client: plain, buckets: new Buckets(plain, cluster.runtime) };
+    const writes = [
+      withBucketRules(plain, cluster.runtime).put("/small/b", Buffer.alloc(1)),
+      ObjectWrite.begin(gateway, WRITE_RULES.s3, "/small/b").then((write) => write.requireRoom(1)),
+    ];
+    return cluster.until(Promise.all(writes.map((write) => write.catch(({ code }) => code))));
+  };
+  const usage = plain.usage.bind(plain);
+  using counting = spyOn(plain, "usage");
+  counting.mockImplementation((...args) => sleep(cluster.runtime.timers, 3_000).then(() => usage(...args)));
+  expect(await refusals()).toEqual(["STORAGE_FULL", "QuotaExceeded"]);
+  counting.mockRejectedValue(new QdfsError("CLUSTER_UNREACHABLE", "no SuperNode answers"));
+  expect(await refusals()).toEqual(["CLUSTER_UNREACHABLE", "CLUSTER_UNREACHABLE"]);
+});
+
+test("while a bucket's settings lack a quorum, a new writer goes by what one replica has", async () => {
+  const cluster = new MemoryCluster({ n: 1, w: 1, r: 1, nodes: 1 });
+  const plain = await cluster.client();
+  await cluster.until(new Buckets(plain, cluster.runtime).create("small", "", false, { quotaBytes: 10 }));
+  const read = plain.read.bind(plain);
+  using _ = spyOn(plain, "read").mockImplementation(async (path, options) => {
+    if (options?.consistency !== "eventual") throw new QdfsError("QUORUM_UNAVAILABLE", "too few replicas answer");
+    return await read(path, options);
+  });
+  const put = (path: string) => cluster.until(withBucketRules(plain, cluster.runtime).put(path, Buffer.alloc(1)));
+  expect(await put("/free/a")).toMatchObject({ version: 1, warnings: [{ rule: "unreadableSettings" }] });
+  expect(await put("/small/a").catch(({ code }) => code)).toBe("QUORUM_UNAVAILABLE");
 });
