@@ -7,7 +7,7 @@ import { Output } from "../../src/cli/output/output.ts";
 import { drained, quorumInForce, replaced, restored, stored, untilReached } from "../../src/client/admin/goals.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import type { StatusReply } from "../../src/core/wire/generated/messages.ts";
-import { Standing } from "../../src/core/wire/generated/messages.ts";
+import { NodeState, Standing } from "../../src/core/wire/generated/messages.ts";
 import { observationsOf } from "../core/doctor/fakes.ts";
 
 /** dn-4 is being drained. */
@@ -144,6 +144,19 @@ test.concurrent.each([
   };
   await waitFor(client, output, drained(4), leaveProgress(4));
   expect(notice.mock.calls.join()).not.toContain("purge");
+});
+
+test("a command that waits while a DataNode is down says once which command ends the wait", async () => {
+  const output = new Output({ json: false, quiet: true, verbose: false });
+  const notice = spyOn(output, "notice");
+  const status = draining(1);
+  const nodes = status.nodes.with(1, { ...status.nodes[1], node: { ...status.nodes[1].node, state: NodeState.DOWN } });
+  const answers = [
+    { ...status, nodes },
+    { ...status, nodes },
+  ];
+  await waitFor({ status: async () => answers.shift() ?? draining(0) }, output, drained(4), leaveProgress(4));
+  expect(notice.mock.calls.join().match(/qdfs remove --dead dn-\d/g)).toEqual(["qdfs remove --dead dn-2"]);
 });
 
 /** Waits for a drain that takes ten minutes, unless the command gives up. Resolves with the error, and the minutes. */

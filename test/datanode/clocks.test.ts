@@ -118,6 +118,21 @@ test("disks that know no time do not wait for a wiped disk, whose address a new 
   expect(await cluster.until(client.put("/f", BYTES))).toMatchObject({ version: 1 });
 });
 
+test("disks that know no time wait for a DataNode that holds data, and name the command that ends the wait", async () => {
+  const { cluster, client, timeErrorMs } = await withLockedFiles("one", "one", "one");
+  for (const node of [1, 2, 3]) cluster.crash(node);
+  for (const { store } of [cluster.disk(2), cluster.disk(3)])
+    await cluster.until(store.commit({ accepts: [], trims: [], chunks: [], droppedChunks: [], writtenAtMs: 0 }));
+  cluster.skewClock(1, -YEAR_MS);
+  for (const node of [2, 3]) cluster.restart(node);
+  cluster.runtime.advance(10_000);
+  const { message } = await cluster.until(client.put("/f", BYTES).catch((error) => error));
+  expect(message).toContain("qdfs remove --dead dn-1");
+  expect(message.length).toBeLessThan(200);
+  cluster.restart(1);
+  expect(await timeErrorMs()).toBeLessThan(CLOCK_AGREEMENT_MS);
+});
+
 test("without agreement, the cluster keeps its data, serves, and raises an alarm", async () => {
   const { cluster, client, settle, discards, timeErrorMs, findings, alarms } = await withLockedFiles("one", "two", "three");
   cluster.skewClock(1, YEAR_MS);

@@ -62,6 +62,13 @@ export const CLOCK_BUGS: readonly PlantedBug[] = [
     recipe: "paused-vms",
     seed: 3,
   },
+  {
+    name: "empty-datanode-holds-up-writes",
+    wrong: "new disks wait for a DataNode that has never held data (P59)",
+    edits: [{ file: "src/core/cluster/time/cluster-time.ts", find: "&& readings.areOthersGoneWithoutData", replace: "&& false" }],
+    recipe: "wrong-clocks",
+    seed: 6,
+  },
 ];
 
 export const CLOCK_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
@@ -69,6 +76,12 @@ export const CLOCK_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     name: "new-disk-dates-by-own-clock",
     wrong: "a new disk dates versions before it has asked the others for the time (P59)",
     edits: [{ file: "src/datanode/coordinator/coordinator.ts", find: "!clusterTime.mayDate(configuration)", replace: "false" }],
+    test: "test/datanode/clocks.test.ts",
+  },
+  {
+    name: "holder-of-data-not-awaited",
+    wrong: "new disks take a first time without a DataNode that holds data (P59)",
+    edits: [{ file: "src/core/cluster/time/agreement.ts", find: "(areOthersEmpty ? w : 1)", replace: "w" }],
     test: "test/datanode/clocks.test.ts",
   },
   {

@@ -15,7 +15,7 @@ function report(cluster, sizesGib) {
 test("weights change only on request, survive restarts, and follow the size of a DataNode that joins later", async () => {
   const cluster = await ScriptedCluster.of(3);
   const set = (bySize, dryRun) => cluster.until(cluster.superNode.setWeights({ bySize, dryRun }));
-  expect(await refusal(set(true, false))).toContain("does not know the disk size of dn-1, dn-2 and dn-3");
+  expect(await refusal(set(true, false))).toContain("size is unknown: dn-1, dn-2 and dn-3 do not answer");
   await report(cluster, [100, 200, 300]);
   const bySize = [100, 200, 300].map((size) => weightOfSize(size * GIB));
   const before = cluster.superNode.map;

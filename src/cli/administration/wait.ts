@@ -7,9 +7,11 @@ import { ignoreFailure } from "../../core/base/errors.ts";
 import { typedName } from "../../core/base/path.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { formatCount } from "../../core/base/units.ts";
+import { isGone } from "../../core/cluster/map/standing.ts";
+import { formatMissingNodes } from "../../core/cluster/membership/missing-nodes.ts";
 import { DOCTOR_EXAMPLES_MAX } from "../../core/doctor/finding.ts";
 import type { Runtime } from "../../core/ports.ts";
-import type { StatusReply } from "../../core/wire/generated/messages.ts";
+import { NodeState, type StatusReply } from "../../core/wire/generated/messages.ts";
 import type { Output } from "../output/output.ts";
 import { adviseIfInterrupted } from "../process/signals.ts";
 
@@ -33,8 +35,12 @@ export async function waitFor(client: WaitingClient, output: Output, goal: Goal,
   const runtime = realRuntime("quiet");
   const say = progressPrinter(output, runtime);
   let hasSearched = false;
+  const named = new Set<number>();
   const onProgress = async (status: StatusReply): Promise<void> => {
     say(progress.lines(status).join("\n"));
+    const down = status.nodes.map(({ node }) => node).filter((node) => node.state === NodeState.DOWN && !isGone(node));
+    if (down.some(({ number }) => !named.has(number))) output.notice(formatMissingNodes(down));
+    for (const { number } of down) named.add(number);
     const isBlocked = lacksShards(status);
     const advice = isBlocked && !hasSearched ? await unreadableFiles(client) : [];
     if (advice.length > 0) output.notice(advice.join("\n"));

@@ -251,6 +251,7 @@ function shapeOf({ seed, nodes: wanted }: PlanOptions, recipe: Recipe): ClusterS
     changingMax: between(stream(seed, "changing"), 1, PARTITIONS),
     repairedBy: recipe.repairedBy,
     ...(recipe.checksTime && { checksTime: true, machines: pick(MACHINE_LAYOUTS, stream(seed, "machines").unit()) }),
+    ...(recipe.checksTime && stream(seed, "first node").unit() < 0.25 && { beginsWithoutFirst: true }),
     ...(recipe.checksWindow && { checksWindow: true, machines: MACHINE_LAYOUTS[0] }),
     ...(collectsGarbage && { garbage: garbageOf(stream(seed, "garbage")) }),
     stagesChunks: !recipe.mounts,

@@ -26,7 +26,7 @@ import { MapInvariants } from "./invariants/maps.ts";
 import { RegisterInvariants } from "./invariants/registers.ts";
 import { notAsWished, unneededShard } from "./invariants/stored-stripes.ts";
 import { StripeInvariants, type StripeStep } from "./invariants/stripes.ts";
-import { checkTimeDuring } from "./invariants/time.ts";
+import { checkTimeDuring, startWithoutFirst } from "./invariants/time.ts";
 import { waitsForReplicas } from "./invariants/waiting.ts";
 import { checkWindow } from "./invariants/window.ts";
 import { checkLowDisks } from "./low-disks.ts";
@@ -215,7 +215,8 @@ class Run {
     const runtime = this.#runtime;
     const { n, w, r, nodes } = this.#plan.shape;
     this.#trace.event(`n=${n} w=${w} r=${r}, ${nodes} DataNodes, ${this.#plan.clients} clients`);
-    this.#cluster.startAll();
+    if (this.#plan.shape.beginsWithoutFirst) startWithoutFirst(this.#cluster, this.#violations);
+    else this.#cluster.startAll();
     runtime.advance(START_MS);
     if (this.#plan.shape.superNodes !== undefined) {
       this.#faults.network.begin(GOOD_LINKS);

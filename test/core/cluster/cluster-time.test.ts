@@ -4,12 +4,12 @@ import { describe, expect, test } from "bun:test";
 import { DAY_MS } from "../../../src/core/base/units.ts";
 import { defaultSettings } from "../../../src/core/bucket-settings/settings.ts";
 import { LOCK } from "../../../src/core/cluster/retention/locks.ts";
-import { agreedTimeMs } from "../../../src/core/cluster/time/agreement.ts";
+import { agreedTimeMs, areGoneWithoutData } from "../../../src/core/cluster/time/agreement.ts";
 import { ClusterTime, type Readings } from "../../../src/core/cluster/time/cluster-time.ts";
 import { ReportedTime } from "../../../src/core/cluster/time/reported-time.ts";
 import { NO_STEPS, STEPS_MAX, setbackOver } from "../../../src/core/cluster/time/steps.ts";
 import type { StoredTime } from "../../../src/core/cluster/time/stored-time.ts";
-import { ClockState } from "../../../src/core/wire/generated/messages.ts";
+import { ClockState, NodeState } from "../../../src/core/wire/generated/messages.ts";
 import { dueByClock } from "../../../src/frontends/buckets/due-by-clock.ts";
 import { testMap } from "../../client/fakes.ts";
 
@@ -318,6 +318,33 @@ test.each([
     expect([time.nowMs(), time.signingMs()]).toEqual([START_MS, START_MS]);
   },
 );
+
+test.each([
+  { machines: 1, othersMs: [], begins: true },
+  { machines: 2, othersMs: [], begins: true },
+  { machines: 4, othersMs: [0], begins: true },
+  { machines: 3, othersMs: [YEAR_MS], begins: false },
+  { machines: 5, othersMs: [0, YEAR_MS], begins: false },
+])(
+  "without DataNodes that are gone without data, a new disk takes a time if the clocks agree: %j",
+  ({ machines, othersMs, begins }) => {
+    const machine = new Machine(machines);
+    machine.reboot(0, 0, NEW_DISK);
+    machine.check(othersMs, { mayBegin: false, haveAllAnswered: false, areOthersGoneWithoutData: true });
+    expect(machine.time.report().verified).toBe(begins);
+  },
+);
+
+test("DataNodes are gone without data only if they are not up, and no write can have reached them unseen", () => {
+  const map = { partitions: [{ sets: [{ nodes: [1, 2, 3], w: 2, r: 2 }] }] };
+  const down = (...numbers: number[]) => numbers.map((number) => ({ number, state: NodeState.DOWN }));
+  expect(areGoneWithoutData(map, down(4, 5), false)).toBe(true);
+  expect(areGoneWithoutData(map, down(1), true)).toBe(true);
+  expect(areGoneWithoutData(map, down(1), false)).toBe(false);
+  expect(areGoneWithoutData(map, down(1, 2), true)).toBe(false);
+  expect(areGoneWithoutData(map, [{ number: 4, state: NodeState.UP }], true)).toBe(false);
+  expect(areGoneWithoutData({ partitions: [] }, down(1), true)).toBe(false);
+});
 
 test("a new disk dates versions without a known time if nobody knows one, or if a quorum has known none for a minute", () => {
   const configuration = { number: 1, sets: [{ nodes: [1, 2, 3], w: 2, r: 2 }] };

@@ -2,9 +2,9 @@
 
 import { majorityOf } from "../../base/arithmetic.ts";
 import { groupBy } from "../../base/group-by.ts";
-import { nodeName } from "../../base/ids.ts";
+import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { CLOCK_AGREEMENT_MS, CLOCK_OFF_MS_MAX } from "../../limits.ts";
-import { type ClockReport, ClockState, type ClusterMap, type Node } from "../../wire/generated/messages.ts";
+import { type ClockReport, ClockState, type ClusterMap, type Node, NodeState } from "../../wire/generated/messages.ts";
 import { isGone } from "../map/standing.ts";
 
 /** With this many machines, a majority can outvote a wrong clock. */
@@ -33,6 +33,19 @@ export function machinesOf({ nodes }: Pick<ClusterMap, "nodes">): Map<string, No
 /** Whether the cluster has enough machines to outvote a wrong clock. */
 export function hasVote(map: Pick<ClusterMap, "nodes">): boolean {
   return machinesOf(map).size >= VOTING_MACHINES_MIN;
+}
+
+/**
+ * Whether these silent DataNodes are not up, and hold no acknowledged write. That is certain if they are replicas of nothing.
+ * It is also certain if all others are empty, and each write would have reached one of those.
+ */
+export function areGoneWithoutData(map: ClusterMap, silent: readonly Node[], areOthersEmpty: boolean): boolean {
+  // A map without partitions may be outdated, and would prove everything.
+  if (map.partitions.length === 0 || silent.some(({ state }) => state === NodeState.UP)) return false;
+  const isSilent = (node: NodeNumber): boolean => silent.some(({ number }) => number === node);
+  return map.partitions.every(({ sets }) =>
+    sets.every(({ nodes, w }) => nodes.filter(isSilent).length < (areOthersEmpty ? w : 1)),
+  );
 }
 
 /**

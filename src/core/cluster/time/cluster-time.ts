@@ -71,6 +71,8 @@ export interface Readings {
   readonly haveAllAnswered: boolean;
   /** Whether the DataNodes that have not answered all lack an address, for example because a new disk has taken it. */
   readonly isNobodyLeftToAsk: boolean;
+  /** Whether the DataNodes that have not answered are all gone, and none of them holds data (`areGoneWithoutData`). */
+  readonly areOthersGoneWithoutData: boolean;
   /** The DataNodes whose clocks were read, including this one. */
   readonly answered: readonly NodeNumber[];
 }
@@ -156,6 +158,11 @@ export class ClusterTime {
     return sets.every(({ nodes, w }) => nodes.filter((node) => this.#answered.includes(node)).length >= w);
   }
 
+  /** The DataNodes that have answered the last check, including this one. */
+  get answered(): readonly NodeNumber[] {
+    return this.#answered;
+  }
+
   /** Whether the cluster time may have been later than `timeMs`, and have stepped back. Old disks have recorded no steps. */
   mayHaveBeenAfter(timeMs: number): boolean {
     const lacksHistory = (this.#steps.runs[0]?.fromMs ?? this.#record.runFromMs) === 0;
@@ -189,11 +196,14 @@ export class ClusterTime {
     this.#isNobodyLeftToAsk = readings.isNobodyLeftToAsk;
     const clocksMs = [this.#clock.wallMs(), ...readings.clocksMs];
     if (this.#phase.name !== "verified") this.#learnFrom(readings.peers);
-    const agreedMs = agreedTimeMs(clocksMs, machineCount);
-    const isWaiting = !this.#hasVote && this.#awaitsPeers(readings, agreedMs);
+    // The first time is taken without the DataNodes that have dated nothing, and if need be without their machines.
+    const isFirstTime = this.#phase.name === "new" && readings.areOthersGoneWithoutData;
     const hasMajority = clocksMs.length >= majorityOf(machineCount);
+    const agreedMs = agreedTimeMs(clocksMs, isFirstTime && !hasMajority ? clocksMs.length : machineCount);
+    const isWaiting = !this.#hasVote && this.#awaitsPeers(readings, agreedMs);
 
-    if (isWaiting || !hasMajority) this.#state = ClockState.UNCHECKED;
+    if (isFirstTime && agreedMs !== undefined) this.#trust(agreedMs);
+    else if (isWaiting || !hasMajority) this.#state = ClockState.UNCHECKED;
     else if (agreedMs === undefined) this.#state = ClockState.DISAGREED;
     else if (this.#hasVote || this.#phase.name === "new") this.#trust(agreedMs);
     else this.#compareWithElapsed(agreedMs);

@@ -13,6 +13,22 @@ import type { Violations } from "../violation.ts";
 /** Longer than any run without a pause of the machines. */
 const LOCKED_MS = 3_600_000;
 const PAUSE_MS = 150;
+/** By then, the SuperNode has noticed a DataNode's absence. It is well below the minute for which a new disk may wait. */
+const FIRST_WRITE_MS = 15_000;
+
+/** Starts a cluster whose first DataNode has joined, but stays away until the others have stored a file. */
+export function startWithoutFirst(cluster: SimCluster, violations: Violations): void {
+  const { runtime, dataHosts } = cluster;
+  let isWritten = false;
+  cluster.startAll(dataHosts.slice(1));
+  const write = async (client: Client | undefined): Promise<void> => {
+    isWritten = (await client?.put("/first", new Uint8Array(1)).catch(ignoreFailure)) !== undefined;
+  };
+  cluster.startClient("client-first", (client) => void write(client), FIRST_WRITE_MS);
+  runtime.advanceUntil(() => isWritten, FIRST_WRITE_MS);
+  violations.check(isWritten, "P59", () => "a DataNode that has never held data holds up the first write");
+  cluster.startDataNodes(dataHosts.slice(0, 1));
+}
 
 /** Starts a client that keeps writing locked files, and tries to discard each, until `isOver`. */
 export function checkTimeDuring(cluster: SimCluster, violations: Violations, isOver: () => boolean): void {
