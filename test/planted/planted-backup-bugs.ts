@@ -414,7 +414,7 @@ const RUN = [
       "init-overwrites-the-key",
       "--init replaces a key file that exists",
       edit("save/init", "if (!existsSync(file))", "if (true)"),
-      edit("save/init", 'flag: "wx"', 'flag: "w"'),
+      edit("../local/replace-file", 'openSync(file, "wx", 0o600)', 'openSync(file, "w", 0o600)'),
     ),
   ]),
 ];

@@ -7,6 +7,7 @@ import { networkInterfaces } from "node:os";
 import { connect as connectTls } from "node:tls";
 import { status } from "@grpc/grpc-js";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
+import { ConnectionGuard } from "../../../src/adapters/transport/connection-guard.ts";
 import { GrpcServer } from "../../../src/adapters/transport/grpc/server.ts";
 import { SESSION_PATH } from "../../../src/adapters/transport/grpc/session.ts";
 import { HttpBulkClient } from "../../../src/adapters/transport/http/bulk-client.ts";
@@ -441,12 +442,14 @@ describe("while the cluster becomes secure", () => {
     const gate = await mixed();
     const { http } = await serve(gate);
     const asked = spyOn(gate, "callerOf");
+    using proved = spyOn(ConnectionGuard.prototype, "proved");
     const { port } = parseAddress(http.address);
     const from = { host: HOST, port, localAddress: "127.0.0.9" };
     for (const socket of [connectTcp(from), connectTls({ ...from, rejectUnauthorized: false })]) {
       closing.push(() => socket.destroy());
       socket.write("GET /nonsense HTTP/1.1\r\nhost: a\r\n\r\n");
       expect(String((await once(socket, "data"))[0])).toContain("unknown request");
+      expect(proved.mock.lastCall).toEqual(["127.0.0.9", socket.localPort]);
     }
     expect(asked.mock.calls.map(([, from]) => from)).toEqual(["127.0.0.9", "127.0.0.9"]);
   });

@@ -10,7 +10,7 @@ import {
 } from "../../../../src/host/supervisor/machines/machine-accounts.ts";
 import { LOCAL_MACHINE } from "../../../../src/host/supervisor/machines/machine-list.ts";
 
-const ADMIN = { addresses: ["127.0.0.1:7000"], fingerprint: randomBytes(32), seed: randomBytes(SEED_BYTES) };
+const ADMIN = { addresses: ["127.0.0.1:7000"], fingerprint: randomBytes(16), seed: randomBytes(SEED_BYTES) };
 
 test.each([false, true])("a growth keeps the key that running mounts use, unless it was revoked (%p)", async (isRevoked) => {
   const accounts = new Map();
