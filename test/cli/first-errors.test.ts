@@ -1,7 +1,6 @@
 /** The errors that a new user meets name the next command, and DataNodes can be named by their addresses. */
 import { expect, test } from "bun:test";
 import { howToComplete, howToStart } from "../../src/cli/base/start-advice.ts";
-import { withAdvice } from "../../src/cli/locations/advice.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { NO_ADDRESS } from "../../src/core/cluster/map/map.ts";
 import { addressLegend, parseNodeSelector } from "../../src/core/cluster/membership/node-names.ts";
@@ -64,32 +63,23 @@ test("a single copy is suggested only for a new cluster on this machine that it 
 
 test.each([
   ["put --quorum n=3,w=2,r=2 a /a", "`qdfs quorum set` changes them"],
-  ["bench --read-quorum=2", "--quorum K sets"],
-  ["datanode --quorum 2", "Give it to `qdfs supernode`"],
-  ["datanode 5003", "datanode takes the port as a flag: --port 5003"],
-  ["datanode 127.0.0.1:1", "as a flag: --supernode 127.0.0.1:1"],
-  ["supernode n=3,w=2,r=2", "supernode takes the quorum as a flag"],
-  ["supernode --replicas 5", "--quorum majority,n=5"],
-  ["up --replication-factor=2", "--quorum majority,n=2"],
-  ["up --write-quorum 2", "--quorum n=3,w=2,r=2"],
-  ["put --replicas 2 a /a", "`qdfs quorum set majority,n=2`"],
-  ["bench balanced", "bench takes the workload as a flag: --mix balanced"],
-  ["get --version 1 /a a", "write the version after the path, as in PATH@1"],
-  ["cat /a --version-id=12", "PATH@12"],
+  ["supernode --replicas 5", "use --quorum"],
   ["put --version 1 a /a", "did you mean --if-version?"],
-  ["cp --quorum 1 a qdfs:/a", "`qdfs put` and `qdfs get` have it"],
-  ["backup --to b --keep-daily 7", "--keep 30d"],
-  ["bench put", "--only put"],
+  ["backup --to b --keep-daily 7", "use --keep"],
   ["bench reads", "--mix read-heavy"],
   ["bench --workload balanced", "use --mix"],
   ["up --datanode 3", "up has no option --datanode\n"],
   ["client put a /a", "use `qdfs put` without it"],
-  ["scrub dn-2", "scrub takes the DataNode as a flag: --node dn-2"],
+  ["rm ./a", "there is no current one"],
 ])("`qdfs %s` says where the value belongs", async (line, advice) => {
   expect(await runCli(line.split(" "))).toMatchObject({ exit: 2, stderr: expect.stringContaining(advice) });
 });
 
-test("an unknown address after `token revoke` is not taken for a path in another cluster", () => {
-  const error = new QdfsError("NOT_FOUND", "there is no token called 127.0.0.1:5999");
-  expect(withAdvice(error, "token", ["127.0.0.1:5999"])).toBe(error);
-});
+test.each(["server ./data --memory 1MiB", "backup ./file --keep 3d", "health localhost:x", "cluster add home nas:99999"])(
+  "`qdfs %s` gets no advice about paths in a cluster",
+  async (line) => {
+    const { exit, stderr } = await runCli(line.split(" "));
+    expect(exit).toBe(2);
+    expect(stderr).not.toMatch(/no current one|is a cluster/);
+  },
+);

@@ -2,9 +2,7 @@
 
 import { expect, test } from "bun:test";
 import { findVerb, VERBS } from "../../src/cli/entry/verbs.ts";
-import { withAdvice } from "../../src/cli/locations/advice.ts";
 import { OTHER_NAMES, unknownCommand } from "../../src/cli/parsing/other-names.ts";
-import { QdfsError } from "../../src/core/base/errors.ts";
 
 test.each([
   ["copy", "qdfs has no command `copy`: use `qdfs cp`"],
@@ -13,6 +11,7 @@ test.each([
   ["cd", "qdfs cannot change the directory: use full paths instead"],
   ["quota", "qdfs has no command `quota`: use `qdfs bucket set NAME --quota SIZE`"],
   ["gateway", "qdfs has no command `gateway`: use `qdfs s3`"],
+  ["state", "qdfs has no command `state`: use `qdfs status`"],
   ["frobnicate", 'unknown command "frobnicate"'],
 ])("%s: %s", (typed, answer) => {
   expect(unknownCommand(typed, VERBS)).toMatchObject({ code: "BAD_USAGE", message: answer });
@@ -42,22 +41,4 @@ test("every other name is there once, is no command itself, and leads to a comma
   expect(names.filter((name, index) => names.indexOf(name) !== index || findVerb(name) !== undefined)).toEqual([]);
   const used = OTHER_NAMES.flatMap(({ use, note = "" }) => [...`${use} ${note}`.matchAll(/`qdfs (\S+?)[` ]/g)]);
   expect(used.map(([, verb = ""]) => verb).filter((verb) => findVerb(verb) === undefined)).toEqual([]);
-});
-
-test("only a place that must be in the cluster gets the advice that there is no current directory", () => {
-  const error = new QdfsError("BAD_PATH", "a bad path");
-  for (const [verb, ...places] of [
-    ["put", ".", "/x"],
-    ["get", "/x", "."],
-    ["sync", ".", "qdfs:/x"],
-  ] as const)
-    expect(withAdvice(error, verb, places)).toBe(error);
-  expect(withAdvice(error, "ls", ["."])).toMatchObject({ details: { hint: expect.stringContaining("no current one") } });
-});
-
-test("a code or an address is not taken for a path in an unknown cluster", () => {
-  const error = new QdfsError("BAD_USAGE", "not understood");
-  expect(withAdvice(error, "storage", ["set", "EC:2"])).toBe(error);
-  expect(withAdvice(error, "drain", ["node1:7101"])).toBe(error);
-  expect(withAdvice(error, "ls", ["EC:2"])).toMatchObject({ details: { hint: expect.stringContaining("if EC is a cluster") } });
 });

@@ -14,8 +14,8 @@ test("a flag with a typographic dash or an invisible character is not taken for 
 });
 
 test("an empty argument is refused by commands that change something", () => {
-  expect(() => refuseEmpty("sync", ["qdfs:/photos", ""])).toThrow("an argument of sync is empty");
-  expect(() => refuseEmpty("ls", [""])).not.toThrow();
+  expect(() => refuseEmpty(findVerb("sync"), ["qdfs:/photos", ""])).toThrow("an argument of sync is empty");
+  expect(() => refuseEmpty(findVerb("ls"), [""])).not.toThrow();
 });
 
 test("~ is the home directory in flags that name a local file, and nowhere else", async () => {

@@ -39,7 +39,7 @@ test.each([
   ["cluster add home", "cluster add needs HOST:PORT"],
   ["bucket set a", "bucket set needs a setting"],
   ["bucket ls --quota 5G", "bucket ls has no option --quota"],
-  ["key create anna", "key create takes the name as a flag: --name anna"],
+  ["key create anna", "wrong number of arguments"],
   ["storage set --no-direct-shards", "storage set needs CODE"],
   ["ls --recursve", "did you mean --recursive?"],
   ["ui", "use `qdfs console`"],

@@ -18,12 +18,11 @@ import type { OnFailure, TreeSide } from "../../host/sync/side.ts";
 import { checkMoment } from "../flags/at-flag.ts";
 import { widerAccessFlag } from "../flags/wider-access-flag.ts";
 import { followLinks } from "../locations/links.ts";
-import { warnOfLocalPath, warnOfNewFolder } from "../locations/local-lookalike.ts";
+import { refuseDottedPaths, refuseLocalPaths, type TypedCopy } from "../locations/local-lookalike.ts";
 import type { Moment } from "../locations/moment.ts";
 import type { NamedPaths } from "../locations/named-paths.ts";
 import { openMoment } from "../locations/open-moment.ts";
 import { expandPatterns, typedItems } from "../locations/patterns.ts";
-import { aimAtSameCluster } from "../locations/same-cluster.ts";
 import { TargetClaims } from "../locations/target-claims.ts";
 import { checkTargetOfMatch, parseTarget, resolveDirectory, resolveTarget } from "../locations/targets.ts";
 import type { Paths } from "../locations/top-directory.ts";
@@ -110,6 +109,7 @@ export abstract class TwoPathsCommand extends WriteCommand {
   }
 
   override async run(output: Output): Promise<Exit> {
+    refuseDottedPaths(this.typedCopy);
     const parse = (text: string): TypedFile => {
       const { path, version } = this.takesVersions ? parseVersionedPath(text) : { path: parseFilePath(text), version: 0 };
       return { path: unmarked(path), version };
@@ -118,7 +118,7 @@ export abstract class TwoPathsCommand extends WriteCommand {
     checkMoment(this.typedMoment);
     const typed = parseTarget(this.to);
     return await this.withClient(async (client) => {
-      await this.#warnOfLocalPaths(client, output);
+      await refuseLocalPaths(client, this.typedCopy);
       const moment = await openMoment(client, output, this.typedMoment);
       this.moment = moment;
       const sources = await expandPatterns(client, output, named, moment && ((directory) => moment.names(directory)));
@@ -142,18 +142,8 @@ export abstract class TwoPathsCommand extends WriteCommand {
     });
   }
 
-  async #warnOfLocalPaths(client: Client, output: Output): Promise<void> {
-    const isRecursive = this.refusesDirectory === undefined;
-    const typed = {
-      sources: this.from,
-      target: this.to,
-      isRecursive,
-      at: this.typedMoment,
-      move: this.participle === "moved" && !this.dryRun ? { asNamed: this.asNamed } : undefined,
-      aim: (line: string) => aimAtSameCluster(line, this),
-    };
-    if (this.#named === undefined) await warnOfLocalPath(client, output, typed);
-    else if (this.#named.hasBareTarget) await warnOfNewFolder(client, output, typed);
+  protected get typedCopy(): TypedCopy {
+    return { sources: this.from, target: this.to, isMove: this.participle === "moved", named: this.#named };
   }
 
   async #isFile(client: Client, path: Path): Promise<boolean> {

@@ -7,11 +7,12 @@ import { formatEntryPath } from "../../core/views/files.ts";
 import { processTimers } from "../../host/supervisor/time-limit.ts";
 import { ClientCommand } from "../base/base-command.ts";
 import { TOPICS } from "../help/topics.ts";
-import { type Location, parseLocation, readClusters, TAKE_LOCATIONS } from "../locations/clusters.ts";
+import { type Location, parseLocation, readClusters } from "../locations/clusters.ts";
 import type { Output } from "../output/output.ts";
-import { arrange, valueFlagsOf, verbFirst } from "../parsing/arguments.ts";
+import { arrange, beforeDashes, valueFlagsOf, verbFirst } from "../parsing/arguments.ts";
 import { definitionsOf, lastWordOf, runnablesOf, select } from "../parsing/subcommands.ts";
 import type { RunnableCommand } from "../parsing/verb.ts";
+import { roleOf } from "../parsing/verb.ts";
 
 /**
  * What each shell runs. All of them ask `qdfs completion words` how to complete the last word. In bash, the script must quote
@@ -116,13 +117,14 @@ export class CompletionCommand extends ClientCommand {
     if (valueFlags.has(flag)) return [];
     if (word.startsWith("-")) return starting(flags);
     if (group !== undefined && runnable === undefined) return starting(group.subcommands.map(lastWordOf));
-    if (["drain", "remove", "replace", "admit"].includes(name)) return starting(await this.#nodes());
-    const isFirst = !arrange(rest, valueFlags).includes("--");
-    if (name === "mount" && !isFirst) return [];
+    const arranged = arrange(rest, valueFlags);
+    const index = arranged.slice(beforeDashes(arranged).length + 1).length;
+    const role = roleOf({ ...verb, ...runnable }, index, index + 1);
+    if (role === "node") return starting(await this.#nodes());
+    if (role === "local") return [];
     const { location, prefix } = locationAt(before, word);
     if (location !== undefined) return (await this.#remotePaths(location.path, location.cluster)).map((path) => prefix + path);
-    const isLocal = TAKE_LOCATIONS.includes(name) || (name === "put" && isFirst) || (name === "get" && !isFirst);
-    if (word.startsWith("/") || (word === "" && ["Files", "Versions and trash"].includes(verb.category) && !isLocal))
+    if (word.startsWith("/") || (word === "" && ["Files", "Versions and trash"].includes(verb.category) && role === "path"))
       return await this.#remotePaths(
         word || "/",
         words.find((_, index) => CLUSTER_FLAGS.includes(words[index - 1] ?? "")),

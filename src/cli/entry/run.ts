@@ -7,11 +7,9 @@ import { PARENT_ENV } from "../../host/supervisor/child-protocol.ts";
 import { ClientCommand, QdfsCommand } from "../base/base-command.ts";
 import { SERVERS } from "../config/settings.ts";
 import { helpOf, syntaxOf } from "../help/help.ts";
-import { withAdvice } from "../locations/advice.ts";
 import { withoutClusters } from "../locations/named-paths.ts";
-import { remoteLookalike } from "../locations/remote-lookalike.ts";
 import { type FailureFormat, failureFormat, reportFailure } from "../output/failure.ts";
-import { Output, StdoutClosed } from "../output/output.ts";
+import { StdoutClosed } from "../output/output.ts";
 import { arrange, beforeDashes, valueFlagsOf, verbFirst } from "../parsing/arguments.ts";
 import { unknownCommand } from "../parsing/other-names.ts";
 import { refuseEmpty, refuseGarbledFlags, withBareHost, withHome } from "../parsing/slips.ts";
@@ -24,8 +22,6 @@ import { fullOverview, overview } from "./overview.ts";
 import { findVerb, VERBS } from "./verbs.ts";
 
 const ASK_VERSION = new Set(["--version", "-V", "-v", "version"]);
-/** Flags that the parser rejects, but that only ask for the default behaviour: readable sizes, and one name per line. */
-const HABITUAL: Readonly<Record<string, readonly string[]>> = { ls: ["-h", "-1"], du: ["-h"] };
 
 /** mount(8) calls the program by these names, for the types `qdfs` and `fuse.qdfs`. */
 const MOUNT_HELPER = /(?:^|\/)mount\.(?:fuse\.)?qdfs$/;
@@ -71,7 +67,7 @@ async function dispatch(argv: readonly string[], flags: readonly string[]): Prom
     return print(flags.includes("--all") ? fullOverview() : overview());
   const verb = findVerb(name);
   if (verb === undefined) throw unknownCommand(name, VERBS, rest);
-  const habitual = HABITUAL[name] ?? [];
+  const habitual = verb.ignoredFlags ?? [];
   const selection = await select(verb, rest);
   if (flags.includes("--help") || (flags.includes("-h") && !habitual.includes("-h"))) return print(helpOf(verb, selection));
   const runnable = requireRunnable(verb, selection);
@@ -100,22 +96,10 @@ async function runServer(verb: Verb, runnable: RunnableCommand, typed: readonly 
 }
 
 async function run(verb: Verb, runnable: RunnableCommand, typed: readonly string[]): Promise<Exit> {
-  const { command, locations } = await parse(verb, runnable, typed);
-  const message = remoteLookalike(verb.name, locations);
-  if (message !== undefined) new Output({ json: command.json, quiet: false, verbose: false }).warning(message, { message });
-  try {
-    return await command.execute();
-  } catch (error) {
-    throw withAdvice(error, verb.name, locations);
-  }
+  return await (await parse(verb, runnable, typed)).execute();
 }
 
-/** Parses a command line. `locations` in the result are the arguments as they were typed, without flags. */
-async function parse(
-  verb: Verb,
-  runnable: RunnableCommand,
-  rest: readonly string[],
-): Promise<{ command: QdfsCommand; locations: readonly string[] }> {
+async function parse(verb: Verb, runnable: RunnableCommand, rest: readonly string[]): Promise<QdfsCommand> {
   const cli = Cli.from<CommandContext>(runnable.command, { binaryName: "qdfs" });
   const definitions = cli.definitions();
   const valueFlags = valueFlagsOf(definitions);
@@ -127,17 +111,18 @@ async function parse(
     definitions,
   );
   const locations = arranged.slice(beforeDashes(arranged).length + 1);
-  refuseEmpty(runnable.name, locations);
+  const row = { ...verb, ...runnable };
+  refuseEmpty(row, locations);
   const commandOf = (words: readonly string[]) =>
     cli.process([...runnable.name.split(" "), ...words], { verbs: VERBS, fullOverview });
   try {
     // The parser's errors come first, because the value of an unknown flag would be taken for a path.
     const asTyped = commandOf(arranged);
-    const { words, named: namedPaths } = withoutClusters(runnable.name, arranged);
+    const { words, named: namedPaths } = withoutClusters(row, arranged);
     const command = words === arranged ? asTyped : commandOf(words);
     assert(command instanceof QdfsCommand, "every command is a QdfsCommand");
     if (command instanceof ClientCommand) command.setNamedPaths(namedPaths);
-    return { command, locations };
+    return command;
   } catch (error) {
     const definition = definitions[0] && { ...definitions[0], usage: syntaxOf(runnable).usage };
     throw asUsageError(error, runnable.name, rest, locations, definition);

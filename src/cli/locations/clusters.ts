@@ -128,9 +128,6 @@ export interface Location {
   readonly path: string;
 }
 
-/** Commands whose arguments may be local, or in different clusters. All others work on one cluster. */
-export const TAKE_LOCATIONS: readonly string[] = ["completion", "diff", "sync", "import"];
-
 /** The name of a cluster, and what follows its colon. */
 export const NAMED = /^([a-z0-9][a-z0-9_.-]*):(.*)$/is;
 

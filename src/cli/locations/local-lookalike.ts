@@ -1,92 +1,102 @@
-/** Arguments of cp and mv that seem to be meant for the local disk. They are valid in the cluster, so they only get a warning. */
+/**
+ * Refuses the lines of cp and mv in which a path without the name of a cluster could be on this machine as well as in the
+ * cluster. A wrong guess would report success, and leave the files where nobody looks for them.
+ */
 import { existsSync } from "node:fs";
-import { basename, dirname, isAbsolute, join, resolve } from "node:path";
+import { dirname, isAbsolute, resolve } from "node:path";
 import type { Client } from "../../client/connect.ts";
-import { ignoreFailure } from "../../core/base/errors.ts";
-import { isExact, parseDirectoryPath, ROOT } from "../../core/base/path.ts";
+import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
+import { isExact, ROOT } from "../../core/base/path.ts";
 import { shellCommand, shellQuote } from "../../core/base/shell.ts";
-import { looksLikeFile } from "../../host/sync/collisions.ts";
-import { isDirectory } from "../../host/sync/existence.ts";
-import type { Output } from "../output/output.ts";
+import { isLocalDirectory } from "../../host/local/local-source.ts";
+import { exists, isDirectory } from "../../host/sync/existence.ts";
+import { isDotted, looksLocal, type NamedPaths } from "./named-paths.ts";
 
 /** The arguments of cp or mv, without the names of clusters. */
 export interface TypedCopy {
   readonly sources: readonly string[];
   readonly target: string;
-  readonly isRecursive: boolean;
-  readonly at: string | undefined;
-  /** Set if the sources are gone afterwards. `asNamed` is the flag -T. */
-  readonly move?: { readonly asNamed: boolean } | undefined;
-  /** Makes a suggested command use the same cluster. */
-  readonly aim: (command: string) => string;
+  readonly isMove: boolean;
+  /** Undefined if no argument names a cluster. */
+  readonly named: NamedPaths | undefined;
 }
 
-/** Warns about the first argument that looks local, in a command whose arguments name no cluster. */
-export async function warnOfLocalPath(client: Client, output: Output, typed: TypedCopy): Promise<void> {
-  const { sources, target, isRecursive, aim } = typed;
-  const warn = (word: string, advice: string): void =>
-    output.warning(
-      `warning: ${shellQuote(word)} looks like a local path, but is taken as a path in the cluster. ${advice}. ` +
-        "If you mean the cluster, begin each path with qdfs:",
-      { looksLocal: word },
-    );
-  const upload = aim(shellCommand`qdfs put ${isRecursive ? ["-r"] : []} ${sources} ${target}`);
-  for (const source of sources) if (await isLocalPlace(client, source)) return warn(source, `To upload, run \`${upload}\``);
-  if (await isLocalTarget(client, sources, target)) warn(target, await downloadAdvice(client, typed));
+/** For a copy or a move within the cluster. It needs no connection. @throws QdfsError BAD_USAGE */
+export function refuseDottedPaths(typed: TypedCopy): void {
+  const word = [...typed.sources, typed.target].find(isDotted);
+  if (word !== undefined)
+    throw new QdfsError("BAD_USAGE", `${shellQuote(word)} is a local path`, { hint: howToTransfer(typed, word) });
 }
 
-/**
- * Warns if only the sources name a cluster, as in a download, while the target's directory does not exist on this machine. A
- * target is plainly in the cluster only if its top directory exists there, and not here.
- */
-export async function warnOfNewFolder(client: Client, output: Output, typed: TypedCopy): Promise<void> {
-  const { target } = typed;
-  if (output.options.quiet || isExact(target) || target === ROOT) return;
-  const top = /^\/[^/]+/.exec(target)?.[0];
-  if (top !== undefined && !existsSync(top) && (await isDirectory(client, top).catch(ignoreFailure)) !== false) return;
-  output.warning(
-    `warning: nothing is downloaded. ${shellQuote(target)} does not exist on this machine, so it is taken as a path in the ` +
-      `cluster. ${await downloadAdvice(client, typed)}`,
-    { looksLocal: target },
-  );
+/** For a copy or a move within the cluster. @throws QdfsError BAD_USAGE */
+export async function refuseLocalPaths(client: Client, typed: TypedCopy): Promise<void> {
+  const word = await findLocalPath(client, typed);
+  if (word === undefined) return;
+  throw new QdfsError("BAD_USAGE", `${shellQuote(word)} may be a local path or one in the cluster, so nothing was done`, {
+    hint: `${howToTransfer(typed, word)}. To stay within the cluster, write ${inCluster(typed, [...typed.sources, typed.target])}`,
+  });
 }
 
-/** After a move, the files must be downloaded from their new place. */
-async function downloadAdvice(client: Client, given: TypedCopy): Promise<string> {
-  const { sources, target, move } = given;
-  // `get -r` would take the target of a single file for a directory.
-  const typed = { ...given, isRecursive: given.isRecursive && !(await isOneFile(client, sources).catch(ignoreFailure)) };
-  if (move === undefined) return `To download, run \`${downloadCommand(typed)}\``;
-  const isInto =
-    !move.asNamed &&
-    (target.endsWith("/") || sources.length > 1 || (await isDirectory(client, parseDirectoryPath(target)).catch(ignoreFailure)));
-  const moved = isInto ? sources.map((source) => join(target, basename(source))) : [target];
-  return `To download the moved files, run \`${downloadCommand({ ...typed, sources: moved })}\``;
+/** For an upload or a download, whose local side has `words`. @throws QdfsError BAD_USAGE */
+export async function refuseClusterPaths(client: Client, typed: TypedCopy, words: readonly string[]): Promise<void> {
+  for (const word of words.filter(mayBeInCluster)) {
+    const isHere = looksLocal(word);
+    const isThere = isHere
+      ? await isInCluster(client, word === typed.target ? await directoryOf(word) : word)
+      : await isInCluster(client, topOf(word));
+    // If the cluster cannot say, only what exists on this machine is taken as local.
+    if (isThere ?? !isHere)
+      throw new QdfsError("BAD_USAGE", `${shellQuote(word)} may be a local path or one in the cluster, so nothing was copied`, {
+        hint: `write ${shellQuote(isAbsolute(word) ? `/.${word}` : `./${word}`)} for this machine, or ${inCluster(typed, [word])} for the cluster`,
+      });
+  }
 }
 
-async function isOneFile(client: Client, [source, ...others]: readonly string[]): Promise<boolean> {
-  if (source === undefined || others.length > 0 || source.endsWith("/")) return false;
-  return await looksLikeFile(client, parseDirectoryPath(source));
+/** A relative path is local if its directory exists here, and no path in a cluster has a `.` or `..` in it. */
+export function mayBeInCluster(word: string): boolean {
+  return !isDotted(word) && (isAbsolute(word) || !looksLocal(word));
 }
 
-function downloadCommand({ sources, target, isRecursive, at, aim }: TypedCopy): string {
-  const flags = [...(isRecursive ? ["-r"] : []), ...(at === undefined ? [] : ["--at", at])];
-  const get = aim(shellCommand`qdfs get ${flags} ${sources} ${target}`);
-  const parent = dirname(target);
-  return existsSync(parent) || target.startsWith("~/") ? get : `${shellCommand`mkdir -p ${parent}`} && ${get}`;
+async function findLocalPath(client: Client, { sources, target, isMove, named }: TypedCopy): Promise<string | undefined> {
+  const isMissing = async (path: string): Promise<boolean> => (await isInCluster(client, path)) === false;
+  if (isExact(target)) return undefined;
+  if (named !== undefined) return named.hasBareTarget && (await isMissing(topOf(target))) ? target : undefined;
+  // People rename with the relative names that they have used for `put`.
+  if (isMove && ![...sources, target].some(isAbsolute)) return undefined;
+  for (const source of sources) if (existsSync(source) && (!isAbsolute(source) || (await isMissing(source)))) return source;
+  if (!isAbsolute(target))
+    return target.startsWith("~/") || (looksLocal(target) && sources.every(isAbsolute)) ? target : undefined;
+  return looksLocal(target) && (await isMissing(await directoryOf(target))) ? target : undefined;
 }
 
-async function isLocalTarget(client: Client, sources: readonly string[], target: string): Promise<boolean> {
-  if (isExact(target)) return false;
-  if (target.startsWith("~/") || (await isLocalPlace(client, target))) return true;
-  if (dirname(target) !== ".") return await isLocalPlace(client, dirname(target));
-  // A bare name stands out only next to absolute paths. One with a colon gets the warning of `remoteLookalike`.
-  return !target.includes(":") && sources.every((source) => isAbsolute(source));
+/** Undefined if the cluster cannot say now, or not to this caller. */
+async function isInCluster(client: Client, word: string): Promise<boolean | undefined> {
+  const path = resolve(ROOT, word).normalize("NFC");
+  const find = async (): Promise<boolean> => (await isDirectory(client, path)) || (await exists(client, path));
+  return await find().catch(ignoreFailure);
 }
 
-/** Whether a path exists on this machine. Names such as /data and /media do not count if they are also buckets. */
-async function isLocalPlace(client: Client, path: string): Promise<boolean> {
-  if (!existsSync(path)) return false;
-  if (!isAbsolute(path) || dirname(path) !== ROOT) return true;
-  return (await isDirectory(client, resolve(path)).catch(ignoreFailure)) === false;
+/** The local directory that a target would write to. The root does not count, since every cluster has one. */
+async function directoryOf(target: string): Promise<string> {
+  return dirname(target) === ROOT || (await isLocalDirectory(target)) ? target : dirname(target);
+}
+
+/** The bucket, or the file in the top directory, without its version. */
+function topOf(word: string): string {
+  const [, top = ""] = resolve(ROOT, word).split("/");
+  return ROOT + top.replace(/@\d+$/, "");
+}
+
+function howToTransfer(typed: TypedCopy, local: string): string {
+  const { sources, target, isMove } = typed;
+  if (isMove) return "mv does not transfer files: `qdfs put` uploads them, and `qdfs get` downloads them";
+  if (isDotted(target) && sources.some(isDotted)) return "both sides are local; begin the one in the cluster with qdfs:";
+  return local === target
+    ? `to download, write ${inCluster(typed, sources)} as the source`
+    : `to upload, write the target as ${inCluster(typed, [target])}`;
+}
+
+function inCluster({ named }: TypedCopy, words: readonly string[]): string {
+  const name = named?.cluster ?? "qdfs";
+  return shellCommand`${words.map((word) => `${name}:${isAbsolute(word) || isExact(word) ? "" : "/"}${word}`)}`;
 }

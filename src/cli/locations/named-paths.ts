@@ -5,52 +5,16 @@ import { QdfsError } from "../../core/base/errors.ts";
 import { isExact } from "../../core/base/path.ts";
 import { shellCommand, shellQuote } from "../../core/base/shell.ts";
 import { beforeDashes } from "../parsing/arguments.ts";
+import { type Described, type Role, roleOf } from "../parsing/verb.ts";
 import { parseLocation } from "./clusters.ts";
-import { remoteLookalike } from "./remote-lookalike.ts";
-
-/**
- * What an argument is. A `path` is in a cluster, and may name it. A `plain path` is in the cluster that the flags select. A
- * `local` argument is a file on this machine. The command itself interprets any `other` argument, such as `db:7000`.
- */
-type Role = "path" | "plain path" | "local" | "other";
-type Roles = (index: number, count: number) => Role;
-
-const local: Roles = () => "local";
-const other: Roles = () => "other";
-
-/** The roles by command, or by its first word. The arguments of all remaining commands are paths. */
-const ROLES: Readonly<Record<string, Roles>> = {
-  put: (index, count) => (index > 0 && index === count - 1 ? "path" : "local"),
-  get: (index, count) => (index > 0 && index === count - 1 ? "local" : "path"),
-  mount: (index) => (index === 0 ? "path" : "local"),
-  import: (index) => (index === 0 ? "other" : "plain path"),
-  "user can": (index) => (index === 2 ? "path" : "other"),
-  "user export": local,
-  "user import": local,
-  backup: local,
-  "restore-backup": local,
-  bench: local,
-  check: local,
-  admit: other,
-  drain: other,
-  remove: other,
-  replace: other,
-  "token revoke": other,
-  cluster: other,
-  completion: other,
-  diff: other,
-  encrypt: other,
-  health: other,
-  login: other,
-  mirror: other,
-  server: other,
-  sync: other,
-  user: other,
-};
 
 /** The flags whose value is a plain path. */
 const PATH_FLAG = /^--(?:prefix|after|into)=(.*)$/s;
+/** As in `typo:dir` or `ann@host:/dir`. A colon between digits belongs to a time, as in `backup-12:30`. */
+const REMOTE = /^(\w[\w.@-]*):(?!(?<=\d:)\d)/;
 const CLUSTER_FLAG = /^(?:-c|--cluster)=/;
+
+const TRANSFERS = { upload: { roles: ["local"] }, download: { target: "local" } } as const;
 
 export interface NamedPaths {
   /** It is undefined if the paths name only the default cluster, with `qdfs:`. */
@@ -61,10 +25,7 @@ export interface NamedPaths {
   readonly unnamed?: string | undefined;
   /** Set if one side of `cp` is local. */
   readonly transfer?: "upload" | "download" | undefined;
-  /**
-   * The last path names no cluster, although another does. It is taken as one in the cluster, but may be meant for a new local
-   * directory.
-   */
+  /** The last path names no cluster, although another does. */
   readonly hasBareTarget?: boolean;
 }
 
@@ -73,16 +34,14 @@ export interface NamedPaths {
  * agrees with its flags, which may take a connection.
  * @throws QdfsError BAD_USAGE: there are several clusters, or a name is in the wrong place; BAD_PATH: a path looks local
  */
-export function withoutClusters(command: string, words: readonly string[]): { words: readonly string[]; named?: NamedPaths } {
+export function withoutClusters(row: Described, words: readonly string[]): { words: readonly string[]; named?: NamedPaths } {
   const flags = beforeDashes(words);
   const typed = words.slice(flags.length + 1);
-  const transfer = command === "cp" ? transferOf(typed) : undefined;
-  const roles: Roles =
-    ROLES[transfer ? { upload: "put", download: "get" }[transfer] : command] ??
-    ROLES[command.replace(/ .*/, "")] ??
-    (() => "path");
-  const restoresStore = command === "restore-backup" && flags.some((flag) => /^--(?:from=|activate$)/.test(flag));
-  const roleAt = (index: number): Role => (restoresStore ? "plain path" : roles(index, typed.length));
+  const command = row.name;
+  const transfer = row.transfers ? transferOf(typed) : undefined;
+  const roles: Described = transfer ? { ...row, ...TRANSFERS[transfer] } : row;
+  const roleAt = (index: number): Role => roleOf(roles, index, typed.length);
+  if (roles.target !== undefined) refuseRemote(typed.slice(1).at(-1) ?? "", roles.target);
   for (const flag of flags) refuseName(command, PATH_FLAG.exec(flag)?.[1] ?? "", "plain path");
   for (const [index, word] of typed.entries()) refuseName(command, word, roleAt(index));
 
@@ -109,14 +68,23 @@ export function withoutClusters(command: string, words: readonly string[]): { wo
   return { words: [`--cluster=${cluster}`, ...bare], named: { ...named, transfer, hasBareTarget } };
 }
 
-/** The direction of a `cp` in which all of one side names a cluster, and all of the other side looks local. */
+/** The direction of a `cp` in which only one side names a cluster. */
 function transferOf(typed: readonly string[]): NamedPaths["transfer"] {
   const [sources, target = ""] = [typed.slice(0, -1), typed.at(-1)];
   const isNamed = (word: string): boolean => parseLocation(word) !== undefined;
-  const isLocal = (word: string): boolean => !isNamed(word) && looksLocal(word);
-  if (isNamed(target) && sources.every(isLocal)) return "upload";
-  // A target such as `ofice:docs` is more likely a mistyped cluster than a new local file.
-  return isLocal(target) && sources.every(isNamed) && remoteLookalike("cp", typed) === undefined ? "download" : undefined;
+  const isBare = (word: string): boolean => !isNamed(word) && !isExact(word);
+  if (isNamed(target) && sources.every(isBare)) return "upload";
+  return isBare(target) && sources.every(isNamed) ? "download" : undefined;
+}
+
+/** @throws QdfsError BAD_USAGE: the target seems to be on another machine, but would be taken as an ordinary name */
+function refuseRemote(target: string, role: Role): void {
+  const name = REMOTE.exec(target)?.[1];
+  if (name === undefined || isExact(target) || parseLocation(target) !== undefined) return;
+  const spelling = shellQuote(`${role === "path" ? "" : "."}/${target}`);
+  throw new QdfsError("BAD_USAGE", `there is no cluster called ${name}`, {
+    hint: `\`qdfs cluster ls\` lists those that exist. For a file or directory of this name, write ${spelling}`,
+  });
 }
 
 /** @throws QdfsError BAD_USAGE: the word names a cluster, which its role does not allow */
@@ -134,7 +102,11 @@ function refuseName(command: string, word: string, role: Role): void {
 }
 
 /** Whether the path or its directory exists on this machine. The root directory does not count, since every cluster has one. */
-function looksLocal(path: string): boolean {
-  if (/^\.\.?\//.test(path)) return true; // No path in a cluster begins with ./ or ../.
-  return !isExact(path) && [path, dirname(path)].some((one) => one !== "/" && existsSync(one));
+export function looksLocal(path: string): boolean {
+  return isDotted(path) || (!isExact(path) && [path, dirname(path)].some((one) => one !== "/" && existsSync(one)));
+}
+
+/** Whether the path has a `.` or `..` in it, which only a local one can. */
+export function isDotted(path: string): boolean {
+  return !isExact(path) && /(^|\/)\.\.?(\/|$)/.test(path);
 }

@@ -3,11 +3,10 @@ import { existsSync } from "node:fs";
 import type { Definition } from "clipanion";
 import { QdfsError } from "../../core/base/errors.ts";
 import { findHome } from "../../core/base/home.ts";
+import type { Described } from "./verb.ts";
 
-/** Commands for which an empty argument is the top directory, or a word to complete. They delete nothing. */
-const TAKE_EMPTY: readonly string[] = ["ls", "du", "find", "tree", "trash", "watch", "get", "completion"];
 /** Flags whose DIR is in the cluster. */
-const IN_CLUSTER: readonly string[] = ["--prefix"];
+const IN_CLUSTER: readonly string[] = ["--prefix", "--into"];
 
 /**
  * Refuses a flag whose dashes a word processor has replaced. Otherwise `rm -r /photos —dry-run` would take it for a file name,
@@ -26,9 +25,9 @@ export function refuseGarbledFlags(typed: readonly string[]): void {
 }
 
 /** Refuses an empty argument, which usually comes from an unset shell variable. @throws QdfsError BAD_PATH */
-export function refuseEmpty(verb: string, locations: readonly string[]): void {
-  if (locations.includes("") && !TAKE_EMPTY.includes(verb))
-    throw new QdfsError("BAD_PATH", `an argument of ${verb} is empty`, { hint: "is a variable not set?" });
+export function refuseEmpty({ name, takesEmpty }: Described, locations: readonly string[]): void {
+  if (locations.includes("") && !takesEmpty)
+    throw new QdfsError("BAD_PATH", `an argument of ${name} is empty`, { hint: "is a variable not set?" });
 }
 
 /** In `--host=[::1]`, a resolver would take the brackets for a part of a name. `words` are those from `arrange`. */

@@ -65,7 +65,7 @@ export function requireRunnable(verb: Verb, { group, runnable, word }: Selection
   const help = `see \`${shellCommand`qdfs help ${verb.name}`}\``;
   if (word === undefined) throw new QdfsError("BAD_USAGE", `${verb.name} needs a subcommand: ${choices}`, { hint: help });
   refuseGarbledFlags([word]);
-  refuseEmpty(verb.name, [word]);
+  refuseEmpty(verb, [word]);
   const near = SYNONYMS.find((same) => same.includes(word))?.find((one) => names.includes(one)) ?? nearestOf(word, names);
   throw new QdfsError("BAD_USAGE", `${verb.name} takes ${choices}, not ${JSON.stringify(word)}`, {
     hint:

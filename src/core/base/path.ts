@@ -13,6 +13,7 @@ export const ROOT: Path = "/";
 const EXACT = "exact:";
 const ENCODED = "exact%:";
 const ENCODED_HINT = `if a file has such a name, write it as \`qdfs ls\` shows it, as in ${ENCODED}/two%0Alines`;
+const NO_CURRENT_DIRECTORY = "/ is the top directory of the cluster, and there is no current one";
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: this finds them in order to refuse them
 const FORBIDDEN = /[\u0000-\u001f\u007f-\u009f]/;
@@ -63,7 +64,7 @@ export function parseDirectoryPath(text: string): Path {
   if (segments.at(-1) === "") segments.pop();
   for (const segment of segments) {
     if (segment === "") throw bad(text, "it has an empty segment");
-    if (segment === "." || segment === "..") throw bad(text, `"${segment}" is not a valid name`);
+    if (segment === "." || segment === "..") throw bad(text, `"${segment}" is not a valid name`, { hint: NO_CURRENT_DIRECTORY });
   }
   const path = `/${segments.join("/")}`;
   const sizeBytes = Buffer.byteLength(path);

@@ -39,9 +39,9 @@ test.if(LONG)("a cluster is used by its name, and a sync goes from one to anothe
     const refused = await home.run(line.split(" "), { env });
     expect([line, refused.exit, refused.stderr]).toEqual([line, 2, expect.stringContaining("which is not office")]);
   }
-  await qdfs("cp", "/d/a", "home:/same");
-  await qdfs("cp", "-c", "office", "/b", "office:/before");
-  expect((await qdfs("mv", "office:/before", "/same")).stderr).toContain("in the cluster office");
+  await qdfs("cp", "home:/d/a", "home:/same");
+  await qdfs("cp", "-c", "office", "qdfs:/b", "office:/before");
+  expect((await qdfs("mv", "/before", "office:/same")).stderr).toContain("in the cluster office");
   await qdfs("rm", "--supernode", office.address.replace("127.0.0.1", "localhost"), "office:/same");
   expect((await qdfs("find", "--name", "d/*")).stderr).toContain("write --name '/d/*'");
   const addressed = ["--supernode", home.address, "cat", "/nope"];

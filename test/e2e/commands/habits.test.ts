@@ -2,7 +2,6 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { consistencyFor } from "../../../src/cli/flags/request-quorum.ts";
-import { withoutClusters } from "../../../src/cli/locations/named-paths.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { FREE_BYTES_MIN } from "../../../src/core/limits.ts";
 import { nodeColumns } from "../../../src/core/views/cluster.ts";
@@ -77,7 +76,6 @@ test("cp uploads by its own rules for directories", async () => {
     ["-r LOCAL/tree/ qdfs:/", "/tree/a"],
     ["-rT LOCAL/tree qdfs:/exact/", "/exact/a"],
     ["-r LOCAL/tree/. qdfs:/contents/", "/contents/a"],
-    ["qdfs:/file /not-local-qdfs/b", "/not-local-qdfs/b"],
   ]) {
     await qdfs(`cp ${line}`);
     expect(await qdfs(`cat ${path}`)).toBe("content");
@@ -93,35 +91,36 @@ test("cp downloads by its own rules for directories, and replaces a named file",
     ["-r qdfs:/stored LOCAL/down", "down/a"],
     ["-r qdfs:/stored LOCAL/down", "down/stored/a"],
     ["-rT qdfs:/stored LOCAL/exact/", "exact/a"],
+    ["-r qdfs:/stored LOCAL/new/folder", "new/folder/a"],
+    ["qdfs:/stored/a LOCAL/missing/a", "missing/a"],
   ]) {
     await qdfs(`cp ${line}`);
     expect(readFileSync(`${local}/${path}`, "utf8")).toBe("content");
   }
 });
 
-test("cp warns if a missing local directory turns a download into a copy within the cluster", async () => {
-  expect(await qdfs("cp qdfs:/stored/a LOCAL/missing/a")).toContain("nothing is downloaded");
-  expect(await qdfs("cat LOCAL/missing/a")).toBe("content");
-  expect(await qdfs("cp qdfs:/stored/a /not-local-qdfs/a")).not.toContain("warning");
-  expect(withoutClusters("cp", ["--", "qdfs:/a", "./missing/too/"]).named?.transfer).toBe("download");
-});
-
 test.each([
-  ["cp -r qdfs:/stored /new-qdfs-folder", "get -r /stored /new-qdfs-folder`"],
-  ["cp qdfs:/stored/a /newer-qdfs-folder/a", "`mkdir -p /newer-qdfs-folder && qdfs "],
-  ["mv --dry-run qdfs:/stored /newest-qdfs-folder", "get -r /stored /newest-qdfs-folder`"],
-])("`%s` stays in the store, says so, and shows the command that downloads", async (line, command) => {
-  const said = await qdfs(line);
-  expect(said).toContain("nothing is downloaded");
-  expect(said).toContain(command);
-  expect(existsSync(line.split(" ").at(-1))).toBe(false);
+  ["cp qdfs:/stored/a /stored/b", "write /./stored/b for this machine, or qdfs:/stored/b for the cluster"],
+  ["cp qdfs:/stored/a stored/b", "write ./stored/b for this machine, or qdfs:/stored/b for the cluster"],
+  ["cp qdfs:/stored/a /", "or qdfs:/ for the cluster"],
+  ["cp /stored/a qdfs:/stored/b", "write /./stored/a for this machine, or qdfs:/stored/a for the cluster"],
+  ["cp /stored/a b", "to download, write qdfs:/stored/a as the source"],
+  ["mv qdfs:/stored /new-qdfs-folder", "write qdfs:/stored qdfs:/new-qdfs-folder"],
+  ["mv /stored/a LOCAL/tree/", "`qdfs get` downloads"],
+])("`%s` could mean either place, and changes nothing", async (line, spellings) => {
+  expect((await fails(cluster, Exit.USAGE, wordsOf(line))).stderr).toContain(spellings);
+  expect((await qdfs("ls -r /stored")).trim()).toBe("/stored/a");
 });
 
-test("the download that cp suggests works as it is printed", async () => {
-  const [, directory, get] = /`mkdir -p (\S+) && qdfs (.*)`/.exec(await qdfs("cp -r qdfs:/stored LOCAL/new/folder"));
-  mkdirSync(directory, { recursive: true });
-  await qdfs(get);
-  expect(readFileSync(`${local}/new/folder/a`, "utf8")).toBe("content");
+test("a directory that both places have is a target only in one of its two spellings", async () => {
+  mkdirSync(`${local}/both`);
+  writeFileSync(`${local}/both/a`, "local");
+  await qdfs("mkdir LOCAL/both");
+  await fails(cluster, Exit.USAGE, wordsOf("cp qdfs:/stored/a LOCAL/both/"));
+  await qdfs("cp qdfs:/stored/a qdfs:LOCAL/both/");
+  expect(readFileSync(`${local}/both/a`, "utf8")).toBe("local");
+  await qdfs("cp qdfs:/stored/a /.LOCAL/both/");
+  expect(readFileSync(`${local}/both/a`, "utf8")).toBe("content");
 });
 
 test.each([
@@ -130,12 +129,11 @@ test.each([
   ["cp ./a ./b", "both sides are local"],
   ["--quorum 2 put a.txt", "flags follow the command, as in `qdfs put --quorum …`"],
   ["-r ls", "`qdfs ls -r …`"],
-  ["bench --mix balanced -n 10", "bench has no option -n: did you mean --count?"],
+  ["bench --mix balanced -n 10", "bench has no option -n: use --count"],
   ["bench --mix balanced -x 10", "bench has no option -x"],
-  ["bench 10", "--count 10"],
   ["bench -c 4", "--clients 4"],
-  ["ls -n 3", "did you mean --limit?"],
-  ["datanode -d x", "did you mean --data?"],
+  ["ls -n 3", "use --limit"],
+  ["datanode -d x", "use --data"],
 ])("the refusal of `%s` names what helps", async (line, advice) => {
   expect((await fails(cluster, Exit.USAGE, wordsOf(line))).stderr).toContain(advice);
 });
@@ -167,17 +165,4 @@ test("status shows the capacity that a DataNode can use, and its weight only amo
 test("the doctor suggests one backup, of the store that it has examined", async () => {
   const { stdout } = await cluster.run(["doctor", "--supernode", cluster.address]);
   expect(`${stdout}`.match(/# qdfs --supernode \S+ backup.*/g)).toEqual([expect.stringContaining("--to TARGET")]);
-});
-
-test.each([
-  ["qdfs:/moving/0", "LOCAL/usb0/folder", "usb0/folder/a"],
-  ["qdfs:/moving/1/a", "LOCAL/usb1/folder/", "usb1/folder/a"],
-  ["qdfs:/moving/2/a", "LOCAL/usb2/b", "usb2/b"],
-  ["/moving/3/a", "LOCAL/tree/moved", "tree/moved"],
-])("the download that `mv %s %s` suggests finds the moved files", async (source, target, downloaded) => {
-  await qdfs(`cp -r /stored ${/\/moving\/\d/.exec(source)[0]}`);
-  const [, directory, get] = /`(?:mkdir -p (\S+) && )?qdfs (get .*)`/.exec(await qdfs(`mv ${source} ${target}`));
-  if (directory !== undefined) mkdirSync(directory, { recursive: true });
-  await qdfs(get);
-  expect(readFileSync(`${local}/${downloaded}`, "utf8")).toBe("content");
 });

@@ -107,16 +107,17 @@ test("a missing or repeated source takes no target away, but another version doe
   await fails(cluster, Exit.PRECONDITION, ["cp", "/twice/a@1", "/twice/a@2", "/twice/out/"]);
 });
 
-test("cp and mv warn about an argument that looks local, and still do their work", async () => {
+test("cp and mv refuse an argument that only this machine has a place for", async () => {
   using dir = scratch();
-  const said = async (...args: string[]) => (await cluster.ok(args)).stderr;
+  const refusal = async (...args: string[]) => (await fails(cluster, Exit.USAGE, args)).stderr;
   await store("/usr", "qdfs-a");
-  expect(await said("cp", "/usr/qdfs-a", "/usr/qdfs-b")).toBe("");
-  expect(await said("cp", "/usr/qdfs-a", "/etc/")).toContain("`qdfs get /usr/qdfs-a /etc/`");
-  expect(await said("cp", "/usr/qdfs-a", `${dir.path}/new`)).toContain(`\`qdfs get /usr/qdfs-a ${dir.path}/new\``);
-  expect(await said("cp", "qdfs:/usr/qdfs-a", `qdfs:${dir.path}/`)).toBe("");
-  expect(await said("mv", dir.path, "/uploaded")).toContain(`\`qdfs put -r ${dir.path} /uploaded\``);
-  expect(await contents("/uploaded")).toEqual({ new: "qdfs-a", "qdfs-a": "qdfs-a" });
+  await cluster.ok(["cp", "/usr/qdfs-a", "/usr/qdfs-b"]);
+  expect(await refusal("cp", "/usr/qdfs-a", "/etc/")).toContain("write qdfs:/usr/qdfs-a qdfs:/etc/");
+  expect(await refusal("cp", "/usr/qdfs-a", `${dir.path}/new`)).toContain("to download, write qdfs:/usr/qdfs-a as the source");
+  expect(await refusal("mv", dir.path, "/uploaded")).toContain("`qdfs put` uploads");
+  await cluster.ok(["cp", "qdfs:/usr/qdfs-a", `qdfs:${dir.path}/`]);
+  await cluster.ok(["mv", dir.path, "/uploaded"]);
+  expect(await contents("/uploaded")).toEqual({ "qdfs-a": "qdfs-a" });
 });
 
 test("put stores the contents of `.`, and merges directories unless a file would replace another", async () => {

@@ -8,6 +8,7 @@ import { TwoPathsCommand } from "../../base/two-paths-command.ts";
 import { atFlag } from "../../flags/at-flag.ts";
 import { compatibilityFlag } from "../../flags/options.ts";
 import { followLinks } from "../../locations/links.ts";
+import { mayBeInCluster, refuseClusterPaths } from "../../locations/local-lookalike.ts";
 import type { Moment } from "../../locations/moment.ts";
 import type { NamedPaths } from "../../locations/named-paths.ts";
 import { parseTarget } from "../../locations/targets.ts";
@@ -28,11 +29,12 @@ export class CpCommand extends TwoPathsCommand {
 
       If a source would replace a file of another source, it is left out, and the command fails after it has copied the others.
 
-      A and B are both in the cluster, unless only one of them begins with qdfs: or NAME: of a saved cluster, and the other is
-      local. A path is local if it begins with ./ or ../, or if it or its directory exists on this machine; / does not count.
-      The command then uploads like \`qdfs put\`, or downloads like \`qdfs get\`, which replaces local files of the same name.
-      It treats symbolic links as they do, and does not take --dry-run. To download into a new directory at the top of the
-      disk, such as /restore, use \`qdfs get\`.
+      If only one side begins with qdfs: or NAME: of a saved cluster, the other is local. The command then uploads like
+      \`qdfs put\`, or downloads like \`qdfs get\`, which replaces local files of the same name. It treats symbolic links as they
+      do, and does not take --dry-run. Otherwise A and B are both in the cluster.
+
+      The command refuses a path that could be in either place, such as /backup if that is also a bucket. Write qdfs:/backup for
+      the cluster, and /./backup or a path that begins with ./ for this machine.
 
       With -r, symbolic links are copied as links. Without -r, the target of a link is copied, and you can write A@3 to copy
       version 3 of A.
@@ -73,13 +75,15 @@ export class CpCommand extends TwoPathsCommand {
         hint: "`qdfs sync --dry-run` shows what the upload or download of a directory would do",
       });
     const { from, to, recursive, force, at } = this;
+    if (this.#transfer === "upload" && at !== undefined)
+      throw new QdfsError("BAD_USAGE", "--at needs a source in the cluster, because local files have no history");
+    const local = this.#transfer === "download" ? [to] : from;
+    if (local.some(mayBeInCluster)) await this.withClient((client) => refuseClusterPaths(client, this.typedCopy, local));
     const folders = this.asNamed ? "as named" : "into existing";
     if (this.#transfer === "download") {
       const { Download } = await import("../../transfers/download.ts");
       return await new Download({ locations: [...from, to], recursive, at, folders }).run(this, output);
     }
-    if (at !== undefined)
-      throw new QdfsError("BAD_USAGE", "--at needs a source in the cluster, because local files have no history");
     const { Upload } = await import("../../transfers/upload.ts");
     return await new Upload({ sources: from, recursive, force, folders }).run(this, output, parseTarget(to), { by: author() });
   }

@@ -22,8 +22,8 @@ export class MvCommand extends TwoPathsCommand {
       the content is never lost. Of several concurrent moves of one file, one succeeds, and the others change nothing. If B ends
       with / or is a directory, A goes into it and keeps its name.
 
-      A and B are both in the cluster. If a source would replace a file of another source, it stays where it is, and the command
-      fails after it has moved the others.
+      A and B are both in the cluster. The command refuses a path that seems to be local, unless each path begins with qdfs:. If a
+      source would replace a file of another source, it stays where it is, and the command fails after it has moved the others.
 
       A directory is moved recursively, one file at a time. After an interruption, use -T and the whole new name to move the
       rest, as in \`mv -T /photos /archive/photos\`.

@@ -133,8 +133,13 @@ class UserAdoptCommand extends UserCommand {
 }
 
 export const TRANSFER_SUBCOMMANDS: readonly RunnableCommand[] = [
-  { name: "user export", summary: "write all users and their secret keys to a file", command: UserExportCommand },
-  { name: "user import", summary: "add the users of another cluster or of MinIO", command: UserImportCommand },
+  {
+    name: "user export",
+    roles: ["local"],
+    summary: "write all users and their secret keys to a file",
+    command: UserExportCommand,
+  },
+  { name: "user import", roles: ["local"], summary: "add the users of another cluster or of MinIO", command: UserImportCommand },
   { name: "user adopt", summary: "review and keep the users after securing a cluster", command: UserAdoptCommand },
 ];
 

@@ -319,7 +319,12 @@ export const USER_COMMANDS: CommandGroup = {
     { name: "user secret", summary: "replace a secret key", command: UserSecretKeyCommand },
     { name: "user key", summary: "create or change a service account", command: UserKeyCommand },
     ...PERMISSION_SUBCOMMANDS,
-    { name: "user can", summary: "explain whether a user may do something", command: UserCanCommand },
+    {
+      name: "user can",
+      roles: ["other", "other", "path"],
+      summary: "explain whether a user may do something",
+      command: UserCanCommand,
+    },
     ...TRANSFER_SUBCOMMANDS,
   ],
 };

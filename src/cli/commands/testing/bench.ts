@@ -20,7 +20,6 @@ import { readClusters } from "../../locations/clusters.ts";
 import { aimAtSameCluster } from "../../locations/same-cluster.ts";
 import type { Output } from "../../output/output.ts";
 import { asFlags } from "../../parsing/arguments.ts";
-import { meantFlag } from "../../parsing/meant-flags.ts";
 import { inOwnPrefix, openService, REQUEST_TIMEOUT_MS } from "./bench-s3.ts";
 
 /** The keys of one round of the S3 check must fit on one page of a listing. */
@@ -198,7 +197,7 @@ export class BenchCommand extends WriteCommand {
   async run(output: Output): Promise<Exit> {
     if (process.env[BENCH_CHILD_ENV] !== undefined) return await this.#serve(output);
     if (this.compare) return await this.#compare(output);
-    if (this.a !== undefined) throw surplusArgument(this.a);
+    if (this.a !== undefined) throw surplusArgument();
     const { s3 } = this;
     if (s3 === undefined)
       refuse({ "endpoint-url": this.endpointUrl, profile: this.profile, "unsigned-payload": this.unsignedPayload }, "needs --s3");
@@ -314,9 +313,7 @@ function refuse(flags: Readonly<Record<string, unknown>>, why: string): void {
   if (given !== undefined) throw new QdfsError("BAD_USAGE", `--${given} ${why}`);
 }
 
-function surplusArgument(word: string): QdfsError {
-  const meant = meantFlag("bench", word, ["--mix", "--only", "--count", "--duration", "--s3", "--supernode"]);
-  if (meant !== undefined) return new QdfsError("BAD_USAGE", meant);
+function surplusArgument(): QdfsError {
   return new QdfsError("BAD_USAGE", "bench takes files only with --compare", {
     hint: "flags describe the load, as in `qdfs bench --mix read-heavy --clients 32`",
   });
