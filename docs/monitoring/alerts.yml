@@ -257,11 +257,12 @@ groups:
           summary: "The latest backup has found damage or another problem in {{ $labels.target }}"
           description: "Run: qdfs doctor"
       - alert: QdfsNoBackup
-        expr: time() - qdfs_backup_timestamp_seconds > 7 * 86400 unless on () qdfs_store_backup_success_timestamp_seconds > 0
+        # The first series only shows that a SuperNode runs. A saved cluster map is no backup of the files.
+        expr: qdfs_backup_timestamp_seconds unless on () qdfs_store_backup_success_timestamp_seconds > 0
         for: 1d
         labels: { severity: warning }
         annotations:
-          summary: "The store has no backup, and the state of the SuperNode was not saved in the last 7 days"
+          summary: "The files of the store have no backup"
           description: "Run: qdfs backup --to TARGET"
       - alert: QdfsProvisionFailed
         expr: max(qdfs_provision_failed) > 0

@@ -192,7 +192,7 @@ export interface ClusterStatus {
     readonly waitsFor: string;
   } | null;
   readonly partitionFiles: readonly number[];
-  /** The time of the last backup, or 0 if there has been none. */
+  /** When the cluster map was last saved, or 0 if never. That is not a backup of the files. */
   readonly backedUpAtMs: number;
 }
 

@@ -70,6 +70,7 @@ test.each([
   ["bench --workload balanced", "use --mix"],
   ["up --datanode 3", "up has no option --datanode\n"],
   ["client put a /a", "use `qdfs put` without it"],
+  ["backup -q /mnt/monday", "`qdfs backup --to /mnt/monday` saves the store"],
   ["rm ./a", "there is no current one"],
 ])("`qdfs %s` says where the value belongs", async (line, advice) => {
   expect(await runCli(line.split(" "))).toMatchObject({ exit: 2, stderr: expect.stringContaining(advice) });

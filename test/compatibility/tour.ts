@@ -58,7 +58,7 @@ export class Tour {
     await this.#cluster.waitFor(({ garbage }) => garbage !== null);
     await this.#all(`
       status; nodes; top; events; quorum show; quorum set n=3,w=3,r=1 --dry-run; explain get /a; explain put /a
-      backup ~/backup; restore-backup ~/backup --data ~/restored; scrub --show`);
+      backup --map-only ~/backup; restore-backup ~/backup --data ~/restored; scrub --show`);
     await this.#cluster.ok(["repair"]); // a put returns when two of three replicas have the file
     for (const line of ["repair /big", "repair --node dn-2", "scrub --node dn-2 --until-done"]) {
       removeChunks(this.#cluster);

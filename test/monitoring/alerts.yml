@@ -269,8 +269,7 @@ tests:
       - { series: 'qdfs_alarms{instance="a",kind="scrub-late"}', values: "1x450" }
       - { series: 'qdfs_alarms{instance="a",kind="clock"}', values: "1x5" }
       - { series: 'qdfs_alarms{instance="a",kind="cluster-time"}', values: "1x5" }
-      - { series: 'qdfs_backup_timestamp_seconds{instance="s"}', values: "-600000x450" }
-      - { series: 'qdfs_backup_timestamp_seconds{instance="other"}', values: "0x450" }
+      - { series: 'qdfs_backup_timestamp_seconds{instance="s"}', values: "0+240x450" } # the map is saved all the time
     alert_rule_test:
       - alertname: QdfsClockWrong
         eval_time: 12m
@@ -298,7 +297,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: s }
             exp_annotations:
-              summary: "The store has no backup, and the state of the SuperNode was not saved in the last 7 days"
+              summary: "The files of the store have no backup"
               description: "Run: qdfs backup --to TARGET"
 
   # Scraped through a gateway, all servers have the same instance.

@@ -27,7 +27,7 @@ test.if(canLosePower && LONG)("a quota that is used up refuses new data and ends
   await putText(cluster, "/a", "before");
   disks.useUpQuota(/data/);
   for (const stdin of ["small", bytesOf(2 ** 20)]) await fails(cluster, Exit.FULL, ["put", "-", "/b"], { stdin });
-  expect((await cluster.ok(["backup", join(cluster.dir, "backup")])).stderr).toContain("will not know of it");
+  expect((await cluster.ok(["backup", "--map-only", join(cluster.dir, "backup")])).stderr).toContain("will not know of it");
   expect(await textOf(cluster, "/a")).toBe("before");
   disks.useUpQuota(null);
   await putText(cluster, "/b", "after");

@@ -13,11 +13,11 @@ export interface BackupAge {
 /** Undefined if no SuperNode answers. */
 export function backupAge({ status, wallMs }: Observations): BackupAge | undefined {
   if (status === undefined) return undefined;
-  const make = "qdfs backup FILE";
+  const make = "qdfs backup --map-only FILE";
   const { backedUpAtMs } = status;
   if (backedUpAtMs === 0) {
-    return { ageMs: null, words: "no backup of the SuperNode's state is recorded", make };
+    return { ageMs: null, words: "no copy of the cluster map is recorded", make };
   }
   const ageMs = Math.max(0, wallMs - backedUpAtMs); // the clocks of two machines may disagree
-  return { ageMs, words: `the SuperNode's state was last backed up ${formatDuration(ageMs)} ago`, make };
+  return { ageMs, words: `the cluster map, without any files, was last saved ${formatDuration(ageMs)} ago`, make };
 }

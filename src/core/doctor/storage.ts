@@ -134,7 +134,7 @@ const FIXES: Readonly<Record<Exclude<AlarmKind, (typeof TOLD_ELSEWHERE)[number]>
   "file-copy": {
     severity: "warning",
     fix: () => [
-      "qdfs help backup   # the store itself is intact. Repeat the copy, or use `qdfs backup`, which has no such limits",
+      "qdfs help backup   # the store itself is intact. Repeat the copy, or use `qdfs backup --to`, which has no such limits",
     ],
   },
   divergent: {

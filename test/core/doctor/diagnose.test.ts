@@ -105,8 +105,8 @@ describe("the newest backup", () => {
     const world = { status: { backedUpAtMs: WALL_MS - 3 * 3_600_000 } };
     expect(backupAge(observationsOf(world))).toEqual({
       ageMs: 10_800_000,
-      words: "the SuperNode's state was last backed up 3 h ago",
-      make: "qdfs backup FILE",
+      words: "the cluster map, without any files, was last saved 3 h ago",
+      make: "qdfs backup --map-only FILE",
     });
     expect(backupAge(observationsOf({ status: { backedUpAtMs: WALL_MS + 5_000 } }))?.ageMs).toBe(0); // its clock is ahead
   });

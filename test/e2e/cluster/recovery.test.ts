@@ -182,13 +182,13 @@ test.if(LONG)("a backup is made under load, and the DataNodes complete it after 
       await Bun.sleep(200); // leaves processor time for the servers
     }
   })();
-  await fails(cluster, Exit.LOCAL, ["backup", join(files.path, "missing/dir")]);
+  await fails(cluster, Exit.LOCAL, ["backup", "--map-only", join(files.path, "missing/dir")]);
   expect((await doctorOf(cluster)).backup.words).toContain("no backup of");
-  const [row] = await cluster.rows<{ nodes: number; generation: number; sizeBytes: number }>(["backup", file]);
+  const [row] = await cluster.rows<{ nodes: number; generation: number; sizeBytes: number }>(["backup", "--map-only", file]);
   expect(row).toMatchObject({ nodes: 3, generation: 1 });
-  await cluster.ok(["backup", file]); // replaces the file
+  await cluster.ok(["backup", "--map-only", file]); // replaces the file
   const told = (await doctorOf(cluster)).backup;
-  expect(told).toMatchObject({ make: "qdfs backup FILE", words: expect.stringContaining("was last backed up") });
+  expect(told).toMatchObject({ make: "qdfs backup --map-only FILE", words: expect.stringContaining("was last saved") });
   expect(told.ageMs).toBeLessThan(60_000);
   await cluster.addNode().start(); // dn-4, which the backup does not list
   await cluster.waitFor(({ nodes }) => nodes.length === 4);

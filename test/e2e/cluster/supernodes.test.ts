@@ -157,7 +157,7 @@ test.if(LONG)("encrypted SuperNodes keep their votes sealed, and each can make a
   await cluster.supernode.stop();
   await members.leader(0);
   const file = join(cluster.dir, "backup");
-  await cluster.ok(["backup", file], { env: { QDFS_SUPERNODE: members.all[2].ready.grpc } });
+  await cluster.ok(["backup", "--map-only", file], { env: { QDFS_SUPERNODE: members.all[2].ready.grpc } });
   await cluster.ok(["restore-backup", file, "--data", join(cluster.dir, "restored"), ...encrypt]);
   await members.all[2].stop("SIGTERM");
   expect(readFileSync(join(cluster.dir, "member-3", "map.db")).includes(cluster.node(0).ready.grpc)).toBe(false);

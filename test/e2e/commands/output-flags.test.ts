@@ -74,7 +74,7 @@ const LINES = [
   "backup --list DIR/whole --backup-key DIR/whole.key",
   "backup --verify DIR/whole --backup-key DIR/whole.key",
   "backup --expire DIR/whole --backup-key DIR/whole.key",
-  "backup DIR/backup",
+  "backup --map-only DIR/backup",
   "restore-backup DIR/backup --data DIR/restored",
   "doctor",
   "health HTTP/readyz",
@@ -161,11 +161,11 @@ test.if(LONG).each(["--json", "-q"])("with %s, every command prints what the fla
   expect(broken).toEqual([]);
 });
 
-test.if(LONG)("backup refuses a directory of the cluster, and says that it holds no files", async () => {
+test.if(LONG)("backup saves the map only with its flag, and says that it holds no files", async () => {
   await using cluster = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1" });
   using dir = scratch();
   await putText(cluster, join(dir.path, "photos/a"), "text");
-  const refused = await cluster.run(["backup", join(dir.path, "photos")]);
+  const refused = await cluster.run(["backup", "-q", join(dir.path, "photos")]);
   expect([refused.exit, refused.stderr]).toEqual([2, expect.stringContaining("is a directory in the cluster")]);
-  expect((await cluster.ok(["backup", join(dir.path, "map")])).stderr).toContain("none of your files");
+  expect((await cluster.ok(["backup", "--map-only", join(dir.path, "map")])).stderr).toContain("none of your files");
 });

@@ -47,7 +47,7 @@ test.if(LONG)("a secure, encrypted cluster grows to three SuperNodes, loses its 
     three.kill("sn-1");
     expect(await three.json("ls", "/file")).toMatchObject({ path: "/file" });
     await three.json("token", "create", "--name", "later");
-    await three.json("backup", join(dir.path, "backup"));
+    await three.json("backup", "--map-only", join(dir.path, "backup"));
     expect((await three.json("doctor")).findings.map(({ kind }) => kind)).toContain("standby-down");
     expect(await three.json("remove", "sn-1")).toMatchObject({ state: "removed", remaining: ["sn-2", "sn-3"] });
   }

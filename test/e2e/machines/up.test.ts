@@ -43,7 +43,7 @@ test.if(LONG)("qdfs up starts with a SuperNode that was restored from a backup",
   await using cluster = clusterIn(files.path, PORT);
   await cluster.start();
   const [backup, superDir] = [join(files.path, "backup"), join(cluster.data, "super")];
-  await cluster.run(["backup", backup]);
+  await cluster.run(["backup", "--map-only", backup]);
   await cluster.run(["put", "-", "/later"], undefined, "after the backup");
   await cluster.stop();
   rmSync(superDir, { recursive: true });

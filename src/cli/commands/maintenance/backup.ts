@@ -1,17 +1,14 @@
-import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { Command, Option } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
 import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
 import { Exit, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
-import { parseDirectoryPath } from "../../../core/base/path.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { formatMany, formatSize, parseDuration } from "../../../core/base/units.ts";
 import type { Target } from "../../../host/backup/target/target.ts";
 import { isStandardOutput } from "../../../host/local/destination.ts";
 import { writeDurably } from "../../../host/local/replace-file.ts";
 import { processTimers } from "../../../host/supervisor/time-limit.ts";
-import { isDirectory } from "../../../host/sync/existence.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import {
   backupKeyFlag,
@@ -23,7 +20,7 @@ import {
 import { BACKUP_KEEP_DEFAULT } from "../../flags/defaults.ts";
 import type { Output } from "../../output/output.ts";
 
-const NO_FILES = "this backup holds the cluster map and none of your files; `qdfs backup --to TARGET` saves everything";
+const NO_FILES = "this file holds the cluster map and none of your files; `qdfs backup --to TARGET` saves everything";
 
 export class BackupCommand extends ClientCommand {
   static override paths = [["backup"]];
@@ -54,7 +51,7 @@ export class BackupCommand extends ClientCommand {
       --list, --verify and --expire need no cluster. If --verify finds damage, it exits with 9, and the next run saves that
       content again.
 
-      With FILE instead of these flags, the command saves only the cluster map, which helps if all SuperNodes are lost
+      --map-only FILE saves none of your files, but only the cluster map, which helps if all SuperNodes are lost
       (\`qdfs help recovery\`). An existing file is replaced atomically. A symbolic link is followed, and a pipe or a device, such
       as /dev/stdout, is written to.
     `,
@@ -66,7 +63,7 @@ export class BackupCommand extends ClientCommand {
       ["Leave a bucket out from now on", "$0 backup --to /mnt/usb/store --backup-key backup.key --exclude cache"],
       ["Show the generations", "$0 backup --list /mnt/usb/store --backup-key backup.key"],
       ["Read and check a part of the content", "$0 backup --verify /mnt/usb/store --backup-key backup.key --sample 5%"],
-      ["Save only the cluster map", "$0 backup /backups/super.qdfs"],
+      ["Save only the cluster map", "$0 backup --map-only /backups/super.qdfs"],
     ],
   });
 
@@ -74,6 +71,7 @@ export class BackupCommand extends ClientCommand {
   readonly list = Option.String("--list", { description: "TARGET show the generations of this backup" });
   readonly verify = Option.String("--verify", { description: "TARGET read this backup and check it for damage" });
   readonly expire = Option.String("--expire", { description: "TARGET only delete the old generations of this backup" });
+  readonly mapOnly = Option.Boolean("--map-only", false, { description: "save only the cluster map to FILE, and no files" });
   readonly backupKey = backupKeyFlag();
   readonly init = Option.Boolean("--init", false, {
     description: "create the backup in an empty TARGET, and save the first generation",
@@ -116,8 +114,13 @@ export class BackupCommand extends ClientCommand {
     if (typed === undefined || others.length > 0)
       throw new QdfsError(
         "BAD_USAGE",
-        "backup needs exactly one of --to, --list, --verify and --expire with a TARGET, or a FILE",
+        "backup needs exactly one of --to, --list, --verify and --expire with a TARGET, or --map-only FILE",
       );
+    if (this.mapOnly && this.file === undefined) throw new QdfsError("BAD_USAGE", "--map-only takes a FILE, and no TARGET");
+    if (!this.mapOnly && this.file !== undefined)
+      throw new QdfsError("BAD_USAGE", "backup needs --to or --map-only, so nothing was saved", {
+        hint: `\`${shellCommand`qdfs backup --to ${typed}`}\` saves the store. With --map-only, the file gets only the cluster map`,
+      });
     this.#refuseStrayFlags();
     if (this.file !== undefined) return await this.withClient((client) => saveMap(client, output, typed));
     const { locateTarget } = await import("../../transfers/backup-target.ts");
@@ -192,7 +195,6 @@ export class BackupCommand extends ClientCommand {
 async function saveMap(client: Client, output: Output, typed: string): Promise<Exit> {
   const file = resolve(typed);
   const { file: bytes, clusterId, generation, mapVersion, nodes } = await client.backup({ willConfirm: true });
-  if (!existsSync(file)) await refuseClusterDirectory(client, typed);
   const isPrinted = isStandardOutput(file);
   if (isPrinted) await output.bytes(bytes);
   else writeDurably(file, bytes);
@@ -213,23 +215,4 @@ async function saveMap(client: Client, output: Output, typed: string): Promise<E
 function parseReleased(typed: string): number {
   if (/^\d{1,8}$/.test(typed)) return Number(typed);
   throw new QdfsError("BAD_USAGE", `--release takes a number that --list shows, not ${JSON.stringify(typed)}`);
-}
-
-/**
- * Refuses a backup file name that is a directory in the cluster: that user expects a backup of files. @throws QdfsError BAD_USAGE
- */
-async function refuseClusterDirectory(client: Client, typed: string): Promise<void> {
-  try {
-    if (!(await isDirectory(client, parseDirectoryPath(typed)))) return;
-  } catch (error) {
-    if (!isOperatingFailure(error)) throw error;
-    return; // neither an invalid cluster path nor a failed listing may prevent a backup
-  }
-  throw new QdfsError(
-    "BAD_USAGE",
-    `${typed} is a directory in the cluster, but backup saves no files: it writes the cluster map to a local file`,
-    {
-      hint: `\`qdfs backup --to TARGET\` saves the store, and \`${shellCommand`qdfs get -r ${typed} LOCAL_DIR`}\` copies these files. For the map, choose another file name`,
-    },
-  );
 }

@@ -27,7 +27,7 @@ export class RestoreBackupCommand extends WriteCommand {
       destination allows wider access than the saved store did, or lacks its encryption or object lock, nothing is restored unless
       you add --accept-wider-access. See docs/operations/backup.md.
 
-      With --data, PATH is a file that \`qdfs backup FILE\` has written. Such a file holds only the state of a SuperNode. It is
+      With --data, PATH is a file that \`qdfs backup --map-only\` has written. It holds only the state of a SuperNode, and is
       restored into an empty directory. On its first start, the new SuperNode asks the DataNodes for their newest map (\`qdfs
       help recovery\`). If they have moved, give it some of their addresses with --recover-from. The backup of an encrypted
       SuperNode needs --encrypt and the same --key-file. With these flags, the new directory is encrypted, even if the backup is
