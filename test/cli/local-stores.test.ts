@@ -1,5 +1,5 @@
 import { expect, mock, test } from "bun:test";
-import { sayReached, turnToOther } from "../../src/cli/base/local-stores.ts";
+import { refuseToChoose, sayReached, turnToOther } from "../../src/cli/base/local-stores.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 
 const usual = { address: "127.0.0.1:7000" };
@@ -37,4 +37,13 @@ test("the way to a secure store includes one that needs no token", () => {
   const output = recorder();
   sayReached(output, { usual, others: [{ ...other, needsToken: true }] });
   expect(output.warning.mock.calls[0][0]).toContain("QDFS_SERVER_DIR");
+});
+
+test("a command that can cost data does not choose between two stores of one user", () => {
+  const choose = (first, second) => () =>
+    refuseToChoose({ usual: { ...usual, user: 1, ...first }, others: [{ ...other, user: 1, ...second }] });
+  expect(choose({}, {})).toThrow("names none");
+  expect(choose({}, { user: 2 })).not.toThrow();
+  expect(choose({}, { isTemporary: true })).not.toThrow();
+  expect(choose({ isTemporary: true }, {})).not.toThrow();
 });

@@ -37,9 +37,6 @@ const TIMEOUT_GRACE_MS = 500;
 /** Without --wait, a command reports after this long that no SuperNode is running. */
 const ABSENT_MS = 1_000;
 
-/** These commands report an outage, so --wait does not make them wait for DataNodes. */
-const OUTAGE_COMMANDS: readonly string[] = ["doctor", "status", "nodes", "top", "console", "explain"];
-
 /** Overrides for a command that needs a client with unusual options. */
 export type ClientOptions = NonNullable<Parameters<typeof connect>[0]>;
 
@@ -110,6 +107,13 @@ export abstract class ClientCommand extends QdfsCommand {
   protected readonly changesCluster: boolean = false;
   /** True if the command shows the other store on this machine when it has no address and the usual store is stopped. */
   protected readonly turnsToOtherStore: boolean = false;
+  /** True if the command reports an outage, so that --wait does not make it wait for DataNodes. */
+  protected readonly reportsOutage: boolean = false;
+
+  /** True if the command can cost data in the wrong store, so that it does not choose between two on this machine. */
+  protected get needsNamedStore(): boolean {
+    return false;
+  }
 
   /** The token or address of the `qdfs server` on this machine, if the command names no other cluster. */
   #localServer: string | undefined;
@@ -243,19 +247,26 @@ export abstract class ClientCommand extends QdfsCommand {
   }
 
   /** Connects with `open`. If the user has selected no cluster, this also points out the other stores on this machine. */
-  async #amongLocalStores<Files>(
+  async #amongLocalStores<Files extends FileAccess>(
     addresses: readonly string[],
     open: (addresses: readonly string[]) => Promise<Files>,
   ): Promise<Files> {
     const output = this.#output;
     const isUsual = this.#lacksAddress && addresses.join() === parseAddresses(this.#localServer ?? DEFAULT_SUPERNODE).join();
     if (!isUsual || output === undefined) return await open(addresses);
-    const { findLocalStores, sayReached, turnToOther } = await import("./local-stores.ts");
+    const { findLocalStores, refuseToChoose, sayReached, turnToOther } = await import("./local-stores.ts");
     const [[opened], stores] = await Promise.all([Promise.allSettled([open(addresses)]), findLocalStores(this.timeoutMs())]);
     if (opened.status === "rejected") {
       // With --wait, the usual store is expected to start.
       this.supernode = turnToOther(output, opened.reason, stores, this.turnsToOtherStore && this.wait === undefined);
       return await open([this.supernode]);
+    }
+    try {
+      // The usual store may have started while the connection waited for it, so this looks again.
+      if (this.needsNamedStore && stores.others.length > 0) refuseToChoose(await findLocalStores(this.timeoutMs()));
+    } catch (error) {
+      await opened.value.close();
+      throw error;
     }
     this.#lacksAddress = false;
     sayReached(output, stores);
@@ -412,7 +423,7 @@ export abstract class ClientCommand extends QdfsCommand {
       () => this.connectClient(cluster, own),
       ({ map }) => map.partitions.length > 0,
     );
-    const needsNodes = this.wait !== undefined && !this.changesCluster && !OUTAGE_COMMANDS.includes(this.path?.[0] ?? "");
+    const needsNodes = this.wait !== undefined && !this.changesCluster && !this.reportsOutage;
     if (needsNodes) client.waitForNodes(Math.ceil(deadlineMs - performance.now()));
     return client;
   }

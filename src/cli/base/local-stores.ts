@@ -1,10 +1,10 @@
 /** Tells the user of a command without an address which of the stores on this machine it has reached. */
 import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { detailsOf } from "../../core/base/error-details.ts";
-import { codeOf, ignoreFailure, withDetails } from "../../core/base/errors.ts";
+import { codeOf, ignoreFailure, QdfsError, withDetails } from "../../core/base/errors.ts";
 import { oneLine } from "../../core/base/text.ts";
 import { SUPERNODE_PORT } from "../../core/base/units.ts";
-import { listReservedPorts } from "../../host/supervisor/port-ranges.ts";
+import { listReservedPorts, listTemporaryPorts } from "../../host/supervisor/port-ranges.ts";
 import { processTimers } from "../../host/supervisor/time-limit.ts";
 import type { Output } from "../output/output.ts";
 import { askMap } from "./ask-map.ts";
@@ -18,6 +18,9 @@ export interface LocalStore {
   readonly clusterId?: string;
   readonly directory?: string | undefined;
   readonly needsToken?: boolean;
+  readonly isTemporary?: boolean;
+  /** The user who runs it, if the system can tell. */
+  readonly user?: number | undefined;
 }
 
 export interface LocalStores {
@@ -40,17 +43,38 @@ export async function findLocalStores(timeoutMs = Number.POSITIVE_INFINITY): Pro
 
 async function probe(port: number, timeoutMs: number): Promise<LocalStore | undefined> {
   const address = `127.0.0.1:${port}`;
-  const [{ findHttpPort }, { realRuntime }] = await Promise.all([
+  const [{ findHttpPort }, { userOfListener }, { realRuntime }] = await Promise.all([
     import("../../adapters/transport/server-hints.ts"),
+    import("../../adapters/transport/owner/socket-users.ts"),
     import("../../adapters/runtime/runtime.ts"),
   ]);
+  const known = {
+    address,
+    user: userOfListener({ address: "127.0.0.1", port }),
+    isTemporary: listTemporaryPorts().includes(port),
+  };
   const signal = AbortSignal.timeout(timeoutMs);
   const { clusterId, isPlain } = (await findHttpPort(address, signal).catch(() => undefined)) ?? {};
   // Only on Linux does a reservation show that a silent port belongs to qdfs.
-  if (clusterId === undefined) return signal.aborted && process.platform === "linux" ? { address } : undefined;
-  if (!isPlain) return { address, clusterId, needsToken: true };
+  if (clusterId === undefined) return signal.aborted && process.platform === "linux" ? known : undefined;
+  if (!isPlain) return { ...known, clusterId, needsToken: true };
   const reply = await withTimeout(processTimers, timeoutMs, askMap(realRuntime("quiet"), address).catch(ignoreFailure));
-  return { address, clusterId, directory: reply?.launch?.storeData };
+  const isTemporary = known.isTemporary || reply?.launch?.storeCommand === "temp";
+  return { ...known, clusterId, directory: reply?.launch?.storeData, isTemporary };
+}
+
+/** For a command that can cost data in the wrong store. @throws QdfsError BAD_USAGE: the usual store's user runs several */
+export function refuseToChoose({ usual, others }: LocalStores): void {
+  const stores = [usual, ...others].filter(({ user, isTemporary }) => user === usual.user && !isTemporary);
+  if (stores.length < 2) return;
+  throw new QdfsError(
+    "BAD_USAGE",
+    `${stores.length} stores run on this machine, and the command names none, so it has done nothing`,
+    {
+      stores: stores.map(({ address }) => address),
+      hint: stores.map(howToName).join(". "),
+    },
+  );
 }
 
 /** Says that the command works on the usual store, if there are others. */
@@ -84,8 +108,12 @@ function describe({ address, directory }: LocalStore): string {
   return `the store at ${address}${directory ? ` (${oneLine(directory)})` : ""}`;
 }
 
-function howToReach(others: readonly LocalStore[]): string {
+function howToName(store: LocalStore): string {
   const secure = "set QDFS_SERVER_DIR to its data directory, or QDFS_SUPERNODE to its token";
-  const ways = others.map((one) => `For ${describe(one)}, ${one.needsToken ? secure : `add --supernode ${one.address}`}`);
-  return [`${others.length === 1 ? "Another store runs" : "Other stores run"} on this machine`, ...ways].join(". ");
+  return `For ${describe(store)}, ${store.needsToken ? secure : `add --supernode ${store.address}`}`;
+}
+
+function howToReach(others: readonly LocalStore[]): string {
+  const subject = others.length === 1 ? "Another store runs" : "Other stores run";
+  return [`${subject} on this machine`, ...others.map(howToName)].join(". ");
 }

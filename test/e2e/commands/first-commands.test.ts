@@ -224,6 +224,9 @@ test.if(canRun && LONG)("commands name the store that they reach, and only statu
     test "$(qdfs cat /a 2>said)" = a
     grep "uses the store at 127.0.0.1:7000.*--supernode 127.0.0.1:7250" said
     test "$(qdfs cat -q /a 2>&1)" = a
+    exits 2 qdfs purge /
+    qdfs purge / --dry-run
+    qdfs purge / --supernode 127.0.0.1:7000
     kill $usual; wait $usual || true
     qdfs status 2>said
     grep "shows the store at 127.0.0.1:7250" said

@@ -62,6 +62,10 @@ export class PurgeCommand extends ClientCommand {
 
   protected override readonly mutates = true;
 
+  protected override get needsNamedStore(): boolean {
+    return !this.dryRun;
+  }
+
   override async run(output: Output): Promise<Exit> {
     // An empty variable in a script must not purge everything.
     if (this.file === "") throw new QdfsError("BAD_USAGE", "PATH is empty. The whole cluster is /");

@@ -88,6 +88,10 @@ export class SyncCommand extends WriteCommand {
 
   protected override readonly mutates = true;
 
+  protected override get needsNamedStore(): boolean {
+    return this.deletes && !this.dryRun;
+  }
+
   override async run(output: Output): Promise<Exit> {
     const [source, target] = [parseLocation(this.source), parseLocation(this.target)];
     if (source === undefined && target === undefined) {

@@ -109,6 +109,10 @@ export class BackupCommand extends ClientCommand {
   readonly profile = Option.String("--profile", { description: "NAME use the credentials of this profile in ~/.aws" });
   readonly file = Option.String({ name: "FILE", required: false });
 
+  protected override get needsNamedStore(): boolean {
+    return this.init || this.adopt;
+  }
+
   override async run(output: Output): Promise<Exit> {
     const [typed, ...others] = [this.to, this.list, this.verify, this.expire, this.file].filter((value) => value !== undefined);
     if (typed === undefined || others.length > 0)

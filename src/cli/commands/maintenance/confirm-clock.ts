@@ -35,6 +35,10 @@ export class ConfirmClockCommand extends ClientCommand {
   readonly date = Option.String({ name: "DATE" });
   readonly dryRun = Option.Boolean("--dry-run", false, { description: "only show what would expire" });
 
+  protected override get needsNamedStore(): boolean {
+    return !this.dryRun;
+  }
+
   override async run(output: Output): Promise<Exit> {
     const timeMs = parseDate(this.date);
     if (timeMs === undefined) throw new QdfsError("BAD_USAGE", "DATE must be today's date, in the form 2027-06-30");

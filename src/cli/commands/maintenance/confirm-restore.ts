@@ -20,6 +20,10 @@ export class ConfirmRestoreCommand extends ClientCommand {
     examples: [["The restored data is what you expected", "$0 confirm-restore"]],
   });
 
+  protected override get needsNamedStore(): boolean {
+    return true;
+  }
+
   override async run(output: Output): Promise<Exit> {
     return await this.withClient(async (client) => {
       const changed = await client.confirmRestore();

@@ -74,6 +74,10 @@ export class RecoverCommand extends ClientCommand {
   protected override readonly mutates = true;
   protected override readonly changesCluster = true;
 
+  protected override get needsNamedStore(): boolean {
+    return !this.dryRun;
+  }
+
   override async run(output: Output): Promise<Exit> {
     return await this.withClient(async (client) => {
       const observations = await client.examine(0, 1);

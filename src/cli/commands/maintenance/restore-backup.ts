@@ -90,6 +90,10 @@ export class RestoreBackupCommand extends WriteCommand {
     return "recovery";
   }
 
+  protected override get needsNamedStore(): boolean {
+    return !this.dryRun;
+  }
+
   override async run(output: Output): Promise<Exit> {
     const { from, at, generation, into, overwrite, users, acceptWiderAccess, endpointUrl, profile, dryRun, data } = this;
     const { replaceDamaged, settings } = this;

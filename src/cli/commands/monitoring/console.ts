@@ -37,6 +37,7 @@ export class ConsoleCommand extends ClientCommand {
   readonly accessLog = accessLogOptions.accessLog();
   readonly accessLogSize = accessLogOptions.accessLogSize();
   override readonly logFormat = logFormatOption();
+  protected override readonly reportsOutage = true;
 
   override async run(output: Output): Promise<Exit> {
     const port = parseCount(this.port, "--port", 0, PORT_MAX);

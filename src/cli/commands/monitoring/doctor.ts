@@ -53,6 +53,7 @@ export class DoctorCommand extends ClientCommand {
   });
 
   protected override readonly turnsToOtherStore = true;
+  protected override readonly reportsOutage = true;
 
   override async run(output: Output): Promise<Exit> {
     const filesMax = this.limit === undefined ? DOCTOR_FILES_DEFAULT : parseCount(this.limit, "--limit", 0);

@@ -22,6 +22,7 @@ class ExplainGetCommand extends ClientCommand {
   });
 
   readonly remote = Option.String({ name: "PATH[@V]" });
+  protected override readonly reportsOutage = true;
 
   override async run(output: Output): Promise<Exit> {
     const file = parseVersionedPath(this.remote);
@@ -39,6 +40,7 @@ class ExplainPutCommand extends ClientCommand {
   });
 
   readonly remote = Option.String({ name: "PATH" });
+  protected override readonly reportsOutage = true;
 
   override async run(output: Output): Promise<Exit> {
     // A put always makes a new version, so a suffix that looks like a version is part of the name.

@@ -38,6 +38,7 @@ export class NodesCommand extends ClientCommand {
   });
 
   readonly watch = watchFlag();
+  protected override readonly reportsOutage = true;
 
   override async run(output: Output): Promise<Exit> {
     return await this.withClient(async (client) => {

@@ -81,6 +81,7 @@ export class StatusCommand extends ClientCommand {
   readonly workers = Option.Boolean("--workers", false, { description: "also show the background workers and their progress" });
 
   protected override readonly turnsToOtherStore = true;
+  protected override readonly reportsOutage = true;
 
   override async run(output: Output): Promise<Exit> {
     // Scripts read the full layout, so only a terminal gets the brief one.

@@ -33,6 +33,7 @@ export class TopCommand extends ClientCommand {
       ["Print JSON, for scripts", "$0 top --json"],
     ],
   });
+  protected override readonly reportsOutage = true;
 
   override async run(output: Output): Promise<Exit> {
     return await this.withClient(async (client) => {

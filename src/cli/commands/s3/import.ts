@@ -118,6 +118,10 @@ export class ImportCommand extends WriteCommand {
     );
   }
 
+  protected override get needsNamedStore(): boolean {
+    return !this.dryRun;
+  }
+
   override async run(output: Output): Promise<Exit> {
     if (this.rest.length > 1 && (this.leftOut || !this.#isMinioDirectory()))
       throw new QdfsError("BAD_USAGE", "too many arguments: a URL takes at most one TARGET");

@@ -72,6 +72,10 @@ class MirrorRunCommand extends ClientCommand {
   readonly url = Option.String({ name: "URL" });
   readonly bucket = Option.String({ name: "BUCKET", required: false });
 
+  protected override get needsNamedStore(): boolean {
+    return true;
+  }
+
   override async run(output: Output): Promise<Exit> {
     const [{ openService, parseFollowFlags }, { runMirror, runMirrors }] = await Promise.all([
       import("../../serve/mirror-source.ts"),

@@ -60,6 +60,10 @@ export class ProvisionCommand extends ClientCommand {
   });
   protected override readonly mutates = true;
 
+  protected override get needsNamedStore(): boolean {
+    return this.yes && !this.dryRun;
+  }
+
   override async run(output: Output): Promise<Exit> {
     const hasFlags = this.rootKey || this.bucket.length > 0;
     const isAboutFile = this.file !== undefined || this.dryRun || this.yes || this.ifChanged;

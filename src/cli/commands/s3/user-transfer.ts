@@ -77,6 +77,10 @@ class UserImportCommand extends UserCommand {
     description: "NAME MinIO's root user. Its service accounts go to the user s3-root, which has the policy readwrite",
   });
 
+  protected override get needsNamedStore(): boolean {
+    return !this.dryRun;
+  }
+
   override async run(output: Output): Promise<Exit> {
     const { dryRun, partial, rootUser } = this;
     const bytes = readExport(this.file);

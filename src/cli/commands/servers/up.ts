@@ -4,7 +4,7 @@ import { parseCount } from "../../../core/base/units.ts";
 import { SUPERNODES_MAX } from "../../../core/cluster/map/supernodes.ts";
 import { ANCHOR_ENV } from "../../../host/supervisor/child-protocol.ts";
 import { DirectoryReport } from "../../../host/supervisor/directory-report.ts";
-import { reserveRange } from "../../../host/supervisor/port-ranges.ts";
+import { markAsTemporary, reserveRange } from "../../../host/supervisor/port-ranges.ts";
 import { DATA_DEFAULT } from "../../../host/supervisor/up-directory.ts";
 import { allowOtherOption, applyAllowOther } from "../../flags/allow-other-flag.ts";
 import { auditOptions } from "../../flags/audit-flags.ts";
@@ -180,6 +180,7 @@ export class UpCommand extends GatewayCommand {
   protected async up(output: Output, flags: UpFlags, notices: readonly string[] = []): Promise<Exit> {
     const options = await upOptionsOf(flags, childArguments, output);
     await reserveRange(Number(flags.port));
+    if (this.temp) await markAsTemporary(Number(flags.port));
     const noteHealth = (address: string, route: string): void => this.noteHealth(output, address, route);
     return await runDirectory({ ...options, notices: [...notices, ...options.notices] }, output, noteHealth);
   }
