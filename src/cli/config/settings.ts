@@ -17,6 +17,7 @@ const ONE_START: readonly string[] = [
   "--recovery-key-file",
   "--timeout",
   "--temp",
+  "--yes",
   "--prepare",
   "--prepare-rate",
 ];

@@ -6,6 +6,7 @@ import { parseCount, parseDuration } from "../../core/base/units.ts";
 import { KEEP_FREE_PERCENT_DEFAULT, KEEP_FREE_PERCENT_MAX } from "../../core/cluster/capacity/keep-free.ts";
 import { KEEP_VERSIONS_MAX, type Retention } from "../../core/cluster/retention/retention.ts";
 import { KEEP_VERSIONS_DEFAULT, ORPHAN_AGE_DEFAULT_MS, TOMBSTONE_GRACE_DEFAULT_MS, UPLOAD_KEPT_MS } from "../../core/limits.ts";
+import { yesFlag } from "./options.ts";
 import { typedDuration } from "./typed-values.ts";
 
 /** The flags themselves, as fields of a command. */
@@ -14,6 +15,7 @@ export const retentionOptions = {
     Option.String("--tombstone-grace", {
       description: `AGE how long deleted files stay in the trash (default: ${typedDuration(TOMBSTONE_GRACE_DEFAULT_MS)})`,
     }),
+  yes: () => yesFlag("a shorter period for the trash or a mirror"),
   orphanAge: () =>
     Option.String("--orphan-age", {
       description: `AGE how long unreferenced chunks are kept before garbage collection (default: ${typedDuration(ORPHAN_AGE_DEFAULT_MS)}; those of unfinished uploads: ${typedDuration(UPLOAD_KEPT_MS)})`,
@@ -44,6 +46,7 @@ export interface RetentionFlags {
   readonly keepFor: string | undefined;
   readonly autoPurge?: string | undefined;
   readonly keepFree?: string | undefined;
+  readonly yes?: boolean | undefined;
 }
 
 /** Value of --keep-for: versions are never deleted because of their age. */
@@ -57,6 +60,7 @@ export function retentionOf({
   keepFor,
   autoPurge,
   keepFree,
+  yes,
 }: RetentionFlags): Retention {
   return {
     tombstoneGraceMs: tombstoneGrace === undefined ? undefined : parseAge(tombstoneGrace, "--tombstone-grace"),
@@ -65,6 +69,7 @@ export function retentionOf({
     keepForMs: keepFor === undefined ? undefined : keepFor === NO_AGE_LIMIT ? 0 : parseAge(keepFor, "--keep-for"),
     autoPurge: autoPurge === undefined ? undefined : parseAutoPurge(autoPurge),
     keepFreePercent: keepFree === undefined ? undefined : parseKeepFree(keepFree),
+    yes: yes || undefined,
   };
 }
 

@@ -7,6 +7,7 @@ export interface MirrorFlags {
   readonly mirror: string | undefined;
   readonly mirrorEvery: string | undefined;
   readonly mirrorKeep: string | undefined;
+  readonly yes?: boolean | undefined;
   readonly mirrorMaxDelete: string | undefined;
 }
 
@@ -41,7 +42,7 @@ export async function prepareMirror(flags: MirrorFlags, output: Output): Promise
     start: async (address) => {
       const client = await connect({ addresses: [address], runtime });
       const parts = { client, runtime, signal: stopping.signal };
-      running = runMirrors(parts, service, { ...options, say }).finally(() => client.close());
+      running = runMirrors(parts, service, { ...options, yes: flags.yes, say }).finally(() => client.close());
     },
     stop: async () => {
       stopping.abort();

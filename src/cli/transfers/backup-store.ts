@@ -73,6 +73,9 @@ export async function backUpStore(client: Client, output: Output, asked: BackupR
   const newest = { backupId, number: numberOf(name), excluded: excludedFrom(saved.generation) };
   await record({ problem, newest, findings, pinned: losses.map(describePin).join("\n") || null, heldBack: saved.heldBack });
   printResult(output, saved);
+  // A schedule would only repeat the run. `qdfs doctor` reports what is held back.
+  if (saved.needsYes && !isScheduled && cron === undefined)
+    output.failLater(new QdfsError("WRONG_STATE", "the generation was saved, but the shorter period needs --yes"));
   if (problem === undefined) return Exit.DONE;
   throw new QdfsError("VIOLATION", problem, { hint: "everything else was saved, and no generation was deleted" });
 }

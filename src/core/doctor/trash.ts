@@ -57,7 +57,7 @@ function formatOldData({ bucket, oldBytes, currentBytes }: BucketTrash): string 
 }
 
 function trashOff({ bucket }: BucketTrash): string {
-  return `${shellCommand`qdfs bucket set ${bucket} --trash off`}   # if you need no undo there; permanently deletes its trash and old versions`;
+  return `${shellCommand`qdfs bucket set ${bucket} --trash off --yes`}   # if you need no undo there; permanently deletes its trash and old versions`;
 }
 
 function reachFinding({ map, status, bucketTrash = [] }: Observations): readonly DoctorFinding[] {

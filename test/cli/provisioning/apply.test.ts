@@ -152,11 +152,11 @@ test("changes that delete data need --yes, and similar harmless ones do not", as
   await store.apply(`[buckets.kept]\nkeep = "30d"\n${expiring("logs/", 30)}\n[buckets.plain]\n[buckets.empty]\nkeep = "30d"`);
   for (const path of ["/kept/logs/a", "/kept/b", "/plain/deleted"]) await store.ok("PUT", path, "x");
   await store.ok("DELETE", "/plain/deleted");
+  for (let count = 0; count < 11; count++) await store.ok("PUT", "/kept/b", "x");
   await store.client.put("/removed/a", Buffer.from("x"));
   await store.client.remove("/removed/a");
   const destructive = [
     'removed]\ntrash = "off"',
-    'kept]\nkeep = "7d"',
     'kept]\nkeep = "off"',
     'plain]\ntrash = "off"',
     `kept]\n${expiring("logs/", 7)}`,
@@ -168,6 +168,7 @@ test("changes that delete data need --yes, and similar harmless ones do not", as
 
   const harmless = [
     'kept]\nkeep = "60d"',
+    'kept]\nkeep = "7d"',
     `kept]\n${expiring("logs/", 60)}`,
     `kept]\n${expiring("unused/", 1)}`,
     'kept]\nlifecycle = "off"',

@@ -282,7 +282,7 @@ test("after a restore, an outdated file at the old path prunes nothing", async (
 test("a file that has waited for --yes is known as an older one later", async () => {
   await using store = await startStore();
   await store.ok("PUT", "/abc");
-  await store.ok("PUT", "/abc/a", "data");
+  for (const content of ["old", "new"]) await store.ok("PUT", "/abc/a", content);
   const waiting = main({ buckets: { abc: { trash: "off" } } });
   expect(await store.start(JSON.stringify(waiting))).toContain("--yes");
   await store.run({ ...waiting, users: anna(READS) }, { yes: true });

@@ -67,7 +67,7 @@ test("at a start, changes that wait for --yes hold back neither a removal nor th
     `prune = true\n[buckets.abc]\nlifecycle = '${JSON.stringify({ Rules })}'\n${more}`;
   const settings = async () => (await store.exported()).tables.buckets.abc;
   await store.start(file(`public = "read"\n${user("anna", 'read = ["abc"]')}${user("bert")}`, rule("a", 30), rule("b", 30)));
-  await store.ok("PUT", "/abc/a", "x");
+  for (const content of ["old", "new"]) await store.ok("PUT", "/abc/a", content);
   const edited = file('trash = "off"\n[users.bert]\nabsent = true', rule("a", 1));
   for (const _ of ["first start", "second start"]) {
     expect(await store.start(edited)).toContain("--yes`. The changes that need no --yes are applied");

@@ -166,6 +166,6 @@ test.if(LONG)("backup saves the map only with its flag, and says that it holds n
   using dir = scratch();
   await putText(cluster, join(dir.path, "photos/a"), "text");
   const refused = await cluster.run(["backup", "-q", join(dir.path, "photos")]);
-  expect([refused.exit, refused.stderr]).toEqual([2, expect.stringContaining("is a directory in the cluster")]);
+  expect([refused.exit, refused.stderr]).toEqual([2, expect.stringContaining("needs --to or --map-only")]);
   expect((await cluster.ok(["backup", "--map-only", join(dir.path, "map")])).stderr).toContain("none of your files");
 });

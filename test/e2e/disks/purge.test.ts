@@ -19,7 +19,7 @@ test.if(LONG)("purge says what it would do, what it has done, and which DataNode
     expect((await cluster.run(["purge", ...wrong])).exit).toBe(2);
   expect(await cluster.rows(["purge", "/b", "--dry-run"])).toMatchObject([{ dryRun: true, trashFiles: 1, oldVersions: 1 }]);
 
-  const { stderr } = await cluster.ok(["bucket", "set", "b", "--trash", "off"]);
+  const { stderr } = await cluster.ok(["bucket", "set", "b", "--trash", "off", "--yes"]);
   expect(stderr.toString()).toContain("purged 1 deleted file (4 B), 1 old version (4 B)");
   await putText(cluster, "/b/kept", "new");
   expect(await cluster.rows(["versions", "/b/kept"])).toHaveLength(1);

@@ -26,6 +26,6 @@ test.if(LONG)("no S3 request deletes the past", async () => {
 
   await server.text("rm", "--discard", "3", `/${Bucket}/${Key}`);
   expect(await server.json("bucket", "ls")).toMatchObject({ trashBytes: 49 });
-  await server.text("bucket", "set", Bucket, "--keep", "off");
+  await server.text("bucket", "set", Bucket, "--keep", "off", "--yes");
   expect((await s3.deleteObjects({ Bucket, Delete: { Objects } })).Errors).toBeUndefined();
 });

@@ -66,7 +66,7 @@ test.each([
 ])("the doctor advises turning the trash off for a program that %s", async (_, act) => {
   const store = await openStore();
   await act(store);
-  const fix = [expect.stringMatching(/^qdfs bucket set app --trash off +#.*permanently/)];
+  const fix = [expect.stringMatching(/^qdfs bucket set app --trash off --yes +#.*permanently/)];
   expect(await store.findings()).toMatchObject([{ kind: "bucket-churn", severity: "note", fix }]);
   expect((await store.findings({ trashReachMs: 60_000 }))[0].fix[0]).toEqual(fix[0]);
 });

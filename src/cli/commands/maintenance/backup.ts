@@ -18,6 +18,7 @@ import {
   parseMonthCount,
 } from "../../flags/backup-flags.ts";
 import { BACKUP_KEEP_DEFAULT } from "../../flags/defaults.ts";
+import { yesFlag } from "../../flags/options.ts";
 import type { Output } from "../../output/output.ts";
 
 const NO_FILES = "this file holds the cluster map and none of your files; `qdfs backup --to TARGET` saves everything";
@@ -85,6 +86,7 @@ export class BackupCommand extends ClientCommand {
   readonly keepMonthly = Option.String("--keep-monthly", {
     description: "N also keep the last generation of each of the last N months (default: the remembered number, at first 0)",
   });
+  readonly yes = yesFlag("a shorter --keep or --keep-monthly");
   readonly exclude = Option.Array("--exclude", [], {
     description: "BUCKET from now on, leave out the files of this bucket (repeatable)",
   });
@@ -168,6 +170,7 @@ export class BackupCommand extends ClientCommand {
       keyFile,
       keepMs: parseBackupPeriod(this.keep, output),
       defaultKeepMs: parseDuration(BACKUP_KEEP_DEFAULT),
+      yes: this.yes,
       inits: this.init,
       adopts: this.adopt,
       accepts: this.accept,

@@ -10,6 +10,7 @@ import { WriteCommand } from "../../base/write-command.ts";
 import { atFlag, parseMoment } from "../../flags/at-flag.ts";
 import { backupKeyFlag } from "../../flags/backup-flags.ts";
 import { encryptionOptions, keyFilesOf } from "../../flags/encryption-flags.ts";
+import { yesFlag } from "../../flags/options.ts";
 import type { Output } from "../../output/output.ts";
 
 export class RestoreBackupCommand extends WriteCommand {
@@ -68,6 +69,7 @@ export class RestoreBackupCommand extends WriteCommand {
   readonly acceptWiderAccess = Option.Boolean("--accept-wider-access", {
     description: "restore even if the destination is more open than the saved one, or lacks its encryption or object lock",
   });
+  readonly yes = yesFlag("the saved settings of a bucket");
   readonly dryRun = Option.Boolean("-n,--dry-run", {
     description: "change nothing, and count what would be restored; -v lists the files",
   });
@@ -133,6 +135,7 @@ export class RestoreBackupCommand extends WriteCommand {
       settings,
       users,
       acceptWiderAccess,
+      yes: this.yes,
       dryRun,
       targetFlags: profile === undefined ? [] : ["--profile", profile],
     };

@@ -13,6 +13,7 @@ import { COPY_LACKS, Mirrors, noMirror } from "../../../frontends/buckets/mirror
 import { KEEP_DEFAULT_MS } from "../../../frontends/s3/mirror/keep.ts";
 import { author } from "../../../host/local/author.ts";
 import { ClientCommand } from "../../base/base-command.ts";
+import { yesFlag } from "../../flags/options.ts";
 import { typedDuration } from "../../flags/typed-values.ts";
 import { unencryptedFlag } from "../../flags/unencrypted-flag.ts";
 import { widerAccessFlag } from "../../flags/wider-access-flag.ts";
@@ -59,6 +60,7 @@ class MirrorRunCommand extends ClientCommand {
   readonly keep = Option.String("--keep", {
     description: `DURATION keep what the source deletes or overwrites for this long; 0: no guarantee (default for a new copy: ${typedDuration(KEEP_DEFAULT_MS)})`,
   });
+  readonly yes = yesFlag("a shorter --keep");
   readonly maxDelete = Option.String("--max-delete", {
     description: `PERCENT stop if one pass would delete more than this share of the objects; within an hour, the limit is this share or 50%, whichever is larger; 100: never stop (default: ${MAX_DELETE_DEFAULT})`,
   });
@@ -83,6 +85,7 @@ class MirrorRunCommand extends ClientCommand {
     ]);
     const options = {
       ...parseFollowFlags(this.every, this.maxDelete, this.keep),
+      yes: this.yes,
       accepts: this.accept,
       acceptsWiderAccess: this.acceptsWiderAccess,
       acceptsUnencrypted: this.acceptsUnencrypted,

@@ -160,6 +160,7 @@ export class UpCommand extends GatewayCommand {
   readonly keepFor = retentionOptions.keepFor();
   readonly autoPurge = retentionOptions.autoPurge();
   readonly keepFree = retentionOptions.keepFree();
+  readonly yes = retentionOptions.yes();
 
   override async execute(): Promise<Exit> {
     await applyAllowOther(this);

@@ -24,6 +24,8 @@ export interface Retention {
   readonly autoPurge?: boolean | undefined;
   /** With `autoPurge`, writes push old data out while less than this percentage of a file system is free. */
   readonly keepFreePercent?: number | undefined;
+  /** A shorter trash applies even if it purges files at once. */
+  readonly yes?: true | undefined;
 }
 
 /** Returns the policy with the requested retention, or the same object if nothing changes. */

@@ -35,8 +35,6 @@ import {
 } from "./target.ts";
 
 export interface FollowOptions extends KeepOptions, Pick<BeginOptions, "beginsAgain"> {
-  /** Tells the operator what happens. `isTrouble`: it needs attention. */
-  readonly say: (text: string, isTrouble?: boolean) => void;
   /** The interval of full passes, if the source has no change feed. */
   readonly everyMs: number;
   /** The share of the objects, from 0 to 1, that one pass may delete or set back. */

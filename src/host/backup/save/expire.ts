@@ -56,7 +56,7 @@ export async function expire(backup: Backup, lock: BackupLock, newest: Generatio
 }
 
 /** Gives the planner what the target holds. It changes nothing. */
-async function readPlan(backup: Backup, newest: Generation, rule: ExpiryRule): Promise<ExpiryPlan> {
+export async function readPlan(backup: Backup, newest: Generation, rule: ExpiryRule): Promise<ExpiryPlan> {
   const { target } = backup;
   const names = await backup.generationNames();
   if (names.at(-1) !== newest.name) throw new QdfsError("WRONG_STATE", `${target.address} does not list the new generation last`);

@@ -2,7 +2,7 @@
 
 import type { Client } from "../../../client/client.ts";
 import { isOperatingFailure, messageOf } from "../../../core/base/errors.ts";
-import { formatDuration } from "../../../core/base/units.ts";
+import { formatDuration, formatMany } from "../../../core/base/units.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { nameOfRun, readTargets } from "../../../frontends/buckets/backup-runs.ts";
 import type { Backup } from "../format/backup.ts";
@@ -10,6 +10,7 @@ import { deleteExpiryGuard, writeExpiryGuard } from "../format/expiry-guard.ts";
 import { type Generation, numberOf, type Pin } from "../format/records.ts";
 import { type Replacement, type Retention, readRetention, writeRetention } from "../format/retention.ts";
 import { changeExclusions, type ExclusionRequest } from "./exclusions.ts";
+import { readPlan } from "./expire.ts";
 import type { BackupLock } from "./lock.ts";
 import { describeLosses, type Losses } from "./losses.ts";
 import { impliedPeriod } from "./period.ts";
@@ -30,6 +31,8 @@ export interface RetentionRequest extends ExclusionRequest {
   readonly defaultKeepMs: number;
   /** The number of months that a flag has named. It replaces the remembered one. */
   readonly keepMonthly?: number | undefined;
+  /** A shorter period, or fewer months, apply even if that deletes generations at once. */
+  readonly yes?: boolean | undefined;
   /** Continue the backup of another cluster. */
   readonly adopts: boolean;
   /** The losses until now were intended, so they pin no generation. */
@@ -49,23 +52,28 @@ interface Options extends RetentionRequest {
   readonly warn: (text: string) => void;
 }
 
+type Periods = Pick<Retention, "keepMs" | "keepMonthly">;
+
 export class RetentionPolicy {
-  readonly retention: Retention;
+  /** Until `shorten` has succeeded, it has the longer of the remembered and the requested periods. */
+  retention: Retention;
   readonly excluded: ReadonlySet<string>;
   readonly #options: Options;
   readonly #previous: Generation | undefined;
   readonly #counter: RunCounter;
+  readonly #requested: Periods;
   #replacements: Replacement[] = [];
 
-  private constructor(options: Options, previous: Generation | undefined, retention: Retention) {
+  private constructor(options: Options, previous: Generation | undefined, retention: Retention, requested: Periods) {
     this.retention = retention;
+    this.#requested = requested;
     this.excluded = new Set(retention.excluded);
     this.#options = options;
     this.#previous = previous;
     this.#counter = new RunCounter(options.client, options.backup.id, retention.counter);
   }
 
-  /** Stores what the flags have changed at once, so that it outlasts an interruption. The caller must hold the lock. */
+  /** Stores what the flags have changed, except shorter periods, so that it outlasts an interruption. It needs the lock. */
   static async begin(options: Options, previous: Generation | undefined): Promise<RetentionPolicy> {
     const { client, runtime, backup, typed = backup.target.address, exempts = [], unexempts = [], releases = [], warn } = options;
     const stored = await readRetention(backup, previous);
@@ -79,8 +87,6 @@ export class RetentionPolicy {
     // A new backup has nothing to lose, so the schedules of other targets do not concern it.
     const isRelevant = ({ target }: { target: string }): boolean => previous !== undefined || target === sources.target;
     const keepMs = options.keepMs ?? impliedPeriod({ ...sources, records: records.filter(isRelevant) });
-    if (typeof keepMs === "number" && typeof stored.keepMs === "number" && keepMs < stored.keepMs)
-      warn(`this run shortens the backup's period from ${formatDuration(stored.keepMs)} to ${formatDuration(keepMs)}`);
     if (stored.keepMs === "lost" && typeof keepMs === "number")
       warn(
         `the backup's file \`retention\` was lost or damaged, so its period is now ${formatDuration(keepMs)}. Repeat any earlier --exempt`,
@@ -94,14 +100,36 @@ export class RetentionPolicy {
       if (!previous?.pins.some(({ generation }) => numberOf(generation) === number)) warn(`generation ${number} was not pinned`);
     const excluded = await changeExclusions(client, stored.excluded ?? [], options, warn);
     const keepMonthly = options.keepMonthly ?? stored.keepMonthly;
-    if (typeof keepMonthly === "number" && typeof stored.keepMonthly === "number" && keepMonthly < stored.keepMonthly)
-      warn(`this run lowers the number of monthly generations from ${stored.keepMonthly} to ${keepMonthly}`);
-    const retention = { ...stored, keepMs, keepMonthly, exempt, excluded };
+    const longer = { keepMs: longerOf(stored.keepMs, keepMs), keepMonthly: longerOf(stored.keepMonthly, keepMonthly) };
+    const retention = { ...stored, ...longer, exempt, excluded };
     // In this order, an interruption never leaves monthly generations without their guard.
     if (keepMonthly) await writeExpiryGuard(backup);
     await writeRetention(backup, retention);
-    if (keepMonthly === 0) await deleteExpiryGuard(backup);
-    return new RetentionPolicy(options, previous, retention);
+    if (retention.keepMonthly === 0) await deleteExpiryGuard(backup);
+    return new RetentionPolicy(options, previous, retention, { keepMs, keepMonthly });
+  }
+
+  /** Remembers the shorter periods that flags have named. If that needs --yes, it changes nothing, and returns the reason. */
+  async shorten(newest: Generation): Promise<string | undefined> {
+    const { backup, lock, yes, warn } = this.#options;
+    const [before, after] = [this.retention, this.#requested];
+    if (before.keepMs === after.keepMs && before.keepMonthly === after.keepMonthly) return undefined;
+    const expiring = async ({ keepMs, keepMonthly }: Periods): Promise<number> =>
+      (await readPlan(backup, newest, { keepMs, keepMonthly })).expired.length;
+    const count = yes ? 0 : (await expiring(after)) - (await expiring(before));
+    if (count > 0)
+      return `the backup keeps its periods, because the shorter ones delete ${formatMany(count, "generation")} at once. If you mean that, back up once with them and --yes`;
+    if (before.keepMs !== after.keepMs)
+      warn(
+        `this run shortens the backup's period from ${formatDuration(Number(before.keepMs))} to ${formatDuration(Number(after.keepMs))}`,
+      );
+    if (before.keepMonthly !== after.keepMonthly)
+      warn(`this run lowers the number of monthly generations from ${before.keepMonthly} to ${after.keepMonthly}`);
+    await lock.confirm();
+    await writeRetention(backup, { ...before, ...after });
+    this.retention = { ...before, ...after };
+    if (after.keepMonthly === 0) await deleteExpiryGuard(backup);
+    return undefined;
   }
 
   /** The pins of the new generation. `hasGap` says that a list of the previous one could not be compared. */
@@ -146,10 +174,14 @@ export class RetentionPolicy {
       warn(`the next run may not notice if the store goes back to a state before this one: ${messageOf(error)}`);
     };
     const counter = (await this.#counter.raise().catch(onFailure)) ?? this.retention.counter;
-    const retention = { ...this.retention, counter, replacements: this.#replacements };
+    this.retention = { ...this.retention, counter, replacements: this.#replacements };
     await lock
       .confirm()
-      .then(() => writeRetention(backup, retention))
+      .then(() => writeRetention(backup, this.retention))
       .catch(onFailure);
   }
+}
+
+function longerOf(remembered: Periods["keepMs"], requested: Periods["keepMs"]): Periods["keepMs"] {
+  return typeof remembered === "number" && typeof requested === "number" ? Math.max(remembered, requested) : requested;
 }

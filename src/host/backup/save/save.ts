@@ -70,6 +70,8 @@ interface Written {
 
 export interface SavedBackup extends Written, ExpiryResult {
   readonly backupId: string;
+  /** A shorter period has not been applied. `heldBack` says why. */
+  readonly needsYes?: boolean;
   /** What `doctor` reports until the next run. */
   readonly findings: readonly BackupFinding[];
 }
@@ -92,7 +94,9 @@ export async function saveStore(options: SaveOptions): Promise<SavedBackup> {
     if (options.adopts) await recordAdoption(client);
     const findings = [...sizeFindings(written.generation), ...inexactFindings(written.generation)];
     let expired = NOTHING_EXPIRED;
+    let needsYes: string | undefined;
     try {
+      if (written.generation.problemCount === 0) needsYes = await policy.shorten(written.generation);
       if (written.generation.problemCount === 0)
         expired = await expire(backup, lock, written.generation, {
           keepMs: policy.retention.keepMs,
@@ -105,7 +109,7 @@ export async function saveStore(options: SaveOptions): Promise<SavedBackup> {
     }
     findings.push(...(await surveyTarget(backup)));
     for (const finding of findings) if (!isSetupNote(finding) || previous === undefined) warn(finding.what);
-    return { ...written, ...expired, backupId: backup.id, findings };
+    return { ...written, ...expired, ...(needsYes && { heldBack: needsYes, needsYes: true }), backupId: backup.id, findings };
   });
 }
 

@@ -7,6 +7,7 @@ import { mirrorFindings } from "../../../../src/core/doctor/mirrors.ts";
 import { Mirrors, mirrorRegister } from "../../../../src/frontends/buckets/mirrors.ts";
 import { protectWindow, WRITE_RULES } from "../../../../src/frontends/buckets/object-writes.ts";
 import { Windows } from "../../../../src/frontends/buckets/windows.ts";
+import { applyKeep } from "../../../../src/frontends/s3/mirror/keep.ts";
 import { LONG } from "../../../support/long.ts";
 import { BUCKET, openSite } from "./site.ts";
 
@@ -138,6 +139,23 @@ test.each([false, true])("a new bucket of a mirrored source gets the default --k
   await site.start({ beginsAgain });
   await site.caughtUp();
   expect((await site.status()).keepMs).toBe(30 * DAY_MS);
+});
+
+test("a shorter --keep that deletes history at once waits for --yes", async () => {
+  const site = await open();
+  await site.start();
+  await site.receive(
+    "a",
+    Array.from({ length: 13 }, (_, index) => `version ${index}`),
+  );
+  for (const [yes, keepMs] of [
+    [false, 30 * DAY_MS],
+    [true, 1_000],
+  ]) {
+    site.wait(5_000);
+    const parts = { client: site.client, runtime: site.runtime, bucket: BUCKET };
+    expect(await site.until(applyKeep(parts, { keepMs: 1_000, yes, say: () => {} }))).toBe(keepMs);
+  }
 });
 
 test("a copy that is deleted while its mirror runs gets its --keep again", async () => {

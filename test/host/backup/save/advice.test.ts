@@ -66,7 +66,7 @@ test("a mistyped exemption and a shortened period get a warning, and their harml
   await save({ keepMs: 7_200_000 });
   expect(warnings).toEqual([]);
   await save({ exempts: ["/cahce/"], keepMs: 360_000 });
-  expect(warnings).toEqual([expect.stringMatching(/from 2 h to 6 min/), expect.stringMatching(/cahce.*has no files/)]);
+  expect(warnings).toEqual([expect.stringMatching(/cahce.*has no files/), expect.stringMatching(/from 2 h to 6 min/)]);
 });
 
 test("a pinned generation whose file was deleted is no longer offered for a restore", async () => {

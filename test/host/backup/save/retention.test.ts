@@ -67,6 +67,16 @@ test("the period outlasts an interruption, a jump of a clock and the loss of its
   expect(await save({ keepMs: 0 })).toMatchObject({ expiredGenerations: 3, heldBack: null });
 });
 
+test("a shorter period that deletes generations at once needs --yes, and the run still saves one", async () => {
+  const { backup, save } = await openSite();
+  await save({ keepMs: 2 * DAY });
+  for (let run = 0; run < 7; run++) expect(await save({ keepMs: DAY, yes: false })).not.toHaveProperty("needsYes");
+  expect(await save({ keepMs: 0, yes: false })).toMatchObject({ expiredGenerations: 0, needsYes: true });
+  expect((await readRetention(backup, undefined)).keepMs).toBe(DAY);
+  expect(await save({ keepMs: 0, yes: true })).toMatchObject({ expiredGenerations: 3 });
+  expect((await readRetention(backup, undefined)).keepMs).toBe(0);
+});
+
 // Each word is the bucket on one night. A letter is the content of a file, "0" is an empty file, and "-" a missing one.
 test.each([
   ["a nightly dump", "a b c d e", [1]],

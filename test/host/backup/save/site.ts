@@ -39,7 +39,15 @@ export async function openSite({ keyFile = undefined, shape = {} } = {}) {
     start({ around = target.around, ...options } = {}) {
       const own = Object.create(target);
       const reports = { progress, warn: (text) => site.warnings.push(text), onProblem() {} };
-      const defaults = { client, runtime, lock: new BackupLock(own, NO_TIMERS), keepMs: 0, adopts: false, accepts: false };
+      const defaults = {
+        client,
+        runtime,
+        lock: new BackupLock(own, NO_TIMERS),
+        keepMs: 0,
+        yes: true,
+        adopts: false,
+        accepts: false,
+      };
       return Backup.open(own, keyFile).then((opened) => {
         own.around = around;
         return saveStore({ ...defaults, ...reports, backup: opened, ...options });
