@@ -16,8 +16,8 @@ export type Category =
 
 /**
  * What an argument is. A `path` is in a cluster, and may name it. A `plain path` is in the cluster that the flags select. A
- * `local` argument is a file on this machine. A `location` is either local or in any cluster. A `node` names a server. The command
- * itself interprets any `other` argument, such as `db:7000`.
+ * `local` argument is a file on this machine. A `location` is either local or in any cluster. A `node` names a server. The
+ * command itself interprets any `other` argument, such as `db:7000`.
  */
 export type Role = "path" | "plain path" | "local" | "location" | "node" | "other";
 

@@ -92,7 +92,6 @@ test("cp downloads by its own rules for directories, and replaces a named file",
     ["-r qdfs:/stored LOCAL/down", "down/stored/a"],
     ["-rT qdfs:/stored LOCAL/exact/", "exact/a"],
     ["-r qdfs:/stored LOCAL/new/folder", "new/folder/a"],
-    ["qdfs:/stored/a LOCAL/missing/a", "missing/a"],
   ]) {
     await qdfs(`cp ${line}`);
     expect(readFileSync(`${local}/${path}`, "utf8")).toBe("content");

@@ -77,6 +77,7 @@ test("a server is ready only with its file applied, and the command previews, ap
     needsYes: [],
     access: { gains: [], remaining: [], unchecked: [] },
   });
+  for (const source of [path, path]) await run("put", source, "/photos/replaced");
   writeFileSync(path, file('trash = "off"'));
   expect(await run("provision", path)).toMatchObject({ exit: Exit.PRECONDITION, stderr: expect.stringContaining(`${path}:2:`) });
   writeFileSync(path, `${file('trash = "off"')}enabled = false`);

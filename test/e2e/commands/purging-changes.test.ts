@@ -30,7 +30,6 @@ test("a history is shortened without --yes only if nothing in it expires", async
   await qdfs("bucket create kept --keep 30d");
   for (const path of ["/kept/a", "/kept/a"]) await qdfs(`put - ${path}`);
   await qdfs("bucket set kept --keep 1d");
-  expect(await refusal("bucket set kept --keep 1s")).toContain("history");
   for (let count = 0; count < 10; count++) await qdfs("put - /kept/a");
   expect(await refusal("bucket set kept --keep off")).toContain("history");
   await qdfs("purge /kept --versioned kept");

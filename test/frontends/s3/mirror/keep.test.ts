@@ -6,6 +6,7 @@ import { exactnessAt, windowOf } from "../../../../src/core/cluster/retention/wi
 import { mirrorFindings } from "../../../../src/core/doctor/mirrors.ts";
 import { Mirrors, mirrorRegister } from "../../../../src/frontends/buckets/mirrors.ts";
 import { protectWindow, WRITE_RULES } from "../../../../src/frontends/buckets/object-writes.ts";
+import { findPurges } from "../../../../src/frontends/buckets/purging-changes.ts";
 import { Windows } from "../../../../src/frontends/buckets/windows.ts";
 import { applyKeep } from "../../../../src/frontends/s3/mirror/keep.ts";
 import { LONG } from "../../../support/long.ts";
@@ -156,6 +157,17 @@ test("a shorter --keep that deletes history at once waits for --yes", async () =
     const parts = { client: site.client, runtime: site.runtime, bucket: BUCKET };
     expect(await site.until(applyKeep(parts, { keepMs: 1_000, yes, say: () => {} }))).toBe(keepMs);
   }
+});
+
+test("a shorter period of the bucket's own purges at once only if an old version has outlived it", async () => {
+  const site = await open();
+  await site.start();
+  await site.receive("a", ["one", "two"]);
+  site.wait(120_000);
+  const settings = await site.until(site.buckets.readSettings(BUCKET));
+  const purges = (forMs) => site.until(findPurges(site.client, BUCKET, settings, { keep: { forMs, isOwn: true } }));
+  expect(await purges(DAY_MS)).toEqual([]);
+  expect(await purges(60_000)).toMatchObject([["keep", expect.any(String)]]);
 });
 
 test("a copy that is deleted while its mirror runs gets its --keep again", async () => {
