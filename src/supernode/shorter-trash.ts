@@ -15,7 +15,10 @@ export function refuseShorterTrash(catalogue: CatalogueStore, policy: Policy, as
   const count = catalogue.damage || catalogue.wasReplaced ? undefined : olderThan(askedMs) - olderThan(storedMs);
   if (count === 0) return;
   const change = `shortening the trash from ${formatDuration(storedMs)} to ${formatDuration(askedMs)}`;
-  throw new QdfsError("WRONG_STATE", `${change} may purge ${count === undefined ? "files" : formatFiles(count)} at once`, {
-    hint: "start once with --yes if you mean that. Without --tombstone-grace, the store keeps its period",
-  });
+  const loss = `may purge ${count === undefined ? "files" : formatFiles(count)} at once`;
+  // A supervisor passes on the message, but no hint.
+  throw new QdfsError(
+    "WRONG_STATE",
+    `${change} ${loss}. If you mean that, start once with --yes; otherwise remove --tombstone-grace`,
+  );
 }
