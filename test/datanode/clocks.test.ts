@@ -126,7 +126,7 @@ test("disks that know no time wait for a DataNode that holds data, and name the 
   cluster.skewClock(1, -YEAR_MS);
   for (const node of [2, 3]) cluster.restart(node);
   cluster.runtime.advance(10_000);
-  const { message } = await cluster.until(client.put("/f", BYTES).catch((error) => error));
+  const { message = "written" } = await cluster.until(client.put("/f", BYTES).catch((error) => error));
   expect(message).toContain("qdfs remove --dead dn-1");
   expect(message.length).toBeLessThan(200);
   cluster.restart(1);

@@ -11,7 +11,7 @@ export const DOWNLOAD_BUGS: readonly UnitTestBug[] = [
     ["the pipes of a damaged chunk stay open", "if (!isIntact) pinned.release();", ""],
     ["the number of pipes is unlimited", "> this.#pipesMax", "> 2 * this.#pipesMax"],
     ["the number of open files is unlimited", "> FILES_MAX", "> 2 * FILES_MAX"],
-    ["a writer waits for a download's lease", "fcntl(file, F_SETLEASE, F_UNLCK)", "fcntl(file, F_SETSIG, F_UNLCK)"],
+    ["a writer waits for a download's lease", "fcntl(file, F_SETLEASE, F_UNLCK)", "fcntl(file, F_SETLEASE, F_RDLCK)"],
     ["each gateway may take all pipes", "PIPES_MAX / gatewayCount", "PIPES_MAX"],
     ["the bytes before a range can be evicted during its verification", "around.fill(file, 0, from) && ", ""],
     ["the bytes behind a range can be evicted during its verification", " && around.fill(file, to, mappedBytes)", ""],

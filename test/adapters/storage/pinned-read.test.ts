@@ -119,7 +119,7 @@ describe.if(CAN_PIN)("on Linux", () => {
       return files;
     });
     expect(pin(chunk, 0, MIB - 1)).toBeUndefined();
-    closeSync(openSync(chunk.files[0].path, constants.O_WRONLY | constants.O_NONBLOCK));
+    expect(() => closeSync(openSync(chunk.files[0].path, constants.O_WRONLY | constants.O_NONBLOCK))).not.toThrow();
     for (const files of taken) files.close();
     pin(chunk, 0, MIB - 1).release();
     expect(readdirSync("/proc/self/fd").length).toBeLessThanOrEqual(before);

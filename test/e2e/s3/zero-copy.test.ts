@@ -108,8 +108,8 @@ describe.if(CAN_PIN)("on Linux", () => {
   test("a client that closes its sending side after the request gets the whole download", async () => {
     await using store = await started(1);
     await store.untilZeroCopy();
-    const { host, hostname, port } = new URL(store.server.endpoint);
-    const headers = Object.entries({ host, ...store.s3.sign("GET", OBJECT) }).map(([name, value]) => `${name}: ${value}\r\n`);
+    const { hostname, port } = new URL(store.server.endpoint);
+    const headers = Object.entries(store.s3.sign("GET", OBJECT)).map(([name, value]) => `${name}: ${value}\r\n`);
     const socket = connect({ host: hostname, port: Number(port), allowHalfOpen: true });
     const answer = Buffer.concat(await socket.end(`GET ${OBJECT} HTTP/1.1\r\n${headers.join("")}\r\n`).toArray());
     expect(answer.subarray(answer.indexOf("\r\n\r\n") + 4).equals(BYTES)).toBe(true);
