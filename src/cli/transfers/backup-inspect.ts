@@ -129,7 +129,7 @@ export async function expireGenerations(
   cleanUpIfInterrupted(() => lock.release());
   const expired = await expireOnly(backup, lock, keepMs, keepMonthly);
   output.row({ event: "done", ...expired }, formatExpired(expired));
-  if (expired.heldBack) warn(output, expired.heldBack);
+  if (expired.heldBack) output.failLater(new QdfsError("INCOMPLETE", expired.heldBack));
   else if (expired.expiredGenerations === 0 && !output.options.json)
     output.notice(
       `the last ${GENERATIONS_MIN} complete generations, monthly ones and pinned ones stay, whatever --keep says. To give one up, delete its file in ${backup.target.address}/generations, and run this command again`,
