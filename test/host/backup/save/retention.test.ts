@@ -1,5 +1,6 @@
 /** Nothing expires by accident: the remembered period, the two clocks, and pins. */
-import { expect, test } from "bun:test";
+import { expect, mock, test } from "bun:test";
+import { expireGenerations } from "../../../../src/cli/transfers/backup-inspect.ts";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
 import { BACKUP_COUNTERS } from "../../../../src/core/base/register-name.ts";
 import { padded } from "../../../../src/host/backup/format/records.ts";
@@ -64,6 +65,9 @@ test("the period outlasts an interruption, a jump of a clock and the loss of its
   target.files.delete("retention");
   for (let run = 0; run < 2; run++)
     expect(await save(NO_FLAG)).toMatchObject({ expiredGenerations: 0, heldBack: expect.stringContaining("lost or damaged") });
+  const failLater = mock();
+  await expireGenerations({ row() {}, failLater }, backup);
+  expect(failLater.mock.calls).toMatchObject([[{ code: "INCOMPLETE" }]]);
   expect(await save({ keepMs: 0 })).toMatchObject({ expiredGenerations: 3, heldBack: null });
 });
 
