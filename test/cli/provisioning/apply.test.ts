@@ -233,6 +233,13 @@ test("a file can make a bucket drop leading slashes, unless an object has such a
   expect((await store.buckets.requireCurrent("old")).dropsLeadingSlashes).toBeUndefined();
 });
 
+test("public ACLs cannot be turned on while the bucket's ownership controls forbid them", async () => {
+  await using store = await startProvisioned();
+  await store.ok("PUT", "/abc");
+  await store.buckets.change("abc", () => ({ ownership: "BucketOwnerEnforced" }), "");
+  expect(await store.apply('[buckets.abc]\npublic-acls = "honor"').catch(String)).toContain("forbid ACLs");
+});
+
 test("a bucket whose directory is gone is exported, and gets the stated values", async () => {
   await using store = await startProvisioned();
   await store.client.makeDirectory("/old");
