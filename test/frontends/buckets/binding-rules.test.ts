@@ -1,6 +1,8 @@
 /** The quota, the default retention and a mirror target's read-only state, through every interface of a secure cluster. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { askTlsNames } from "../../../src/adapters/transport/http/tls-names.ts";
 import { newToken } from "../../../src/cli/locations/new-token.ts";
 import { type Client, connect } from "../../../src/client/connect.ts";
@@ -16,6 +18,7 @@ import { serveConsole } from "../../../src/frontends/console/serve.ts";
 import * as library from "../../../src/library.ts";
 import { runCli } from "../../cli/run-cli.ts";
 import { LONG } from "../../support/long.ts";
+import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { ROOT_KEY, SharedConsole, Visitor } from "../console/shared-console.ts";
 import { PlainFiles } from "../files-service/plain-files.ts";
 import { errnoOf, mountOn } from "../mount/mounted.ts";
@@ -38,6 +41,7 @@ const BUCKETS = {
   "strict-roomy": { quotaBytes: 1_000_000 },
 };
 
+const temporaryDir = temporaryDirs();
 const cleanup = new AsyncDisposableStack();
 let served: SharedConsole;
 let admin: Client;
@@ -221,8 +225,22 @@ test("a dry run is refused like the real command", async () => {
   };
   expect(await exitOf("editor", "rm", "/plain/dry/a")).toBe(Exit.DONE);
   expect(await exitOf("reader", "rm", "/plain/dry/a")).toBe(Exit.DENIED);
+  expect(await exitOf("editor", "rm", "--discard", "1", "/plain/dry/a")).toBe(Exit.DENIED);
+  expect(await exitOf("editor", "confirm-clock", "2027-01-01")).toBe(Exit.DENIED);
   expect(await exitOf("editor", "cp", "/plain/dry/a", "/plain/dry/b")).toBe(Exit.DONE);
   expect(await exitOf("editor", "cp", "-T", "/plain/dry/a", "/plain/outside")).toBe(Exit.DENIED);
+});
+
+test("the dry run of an import of users fails if the import would", async () => {
+  const [{ users }, file] = [await open(), join(temporaryDir(), "users.json")];
+  await users.add("anna", { secretKey: "the-first-secret" });
+  writeFileSync(file, await users.export());
+  const exitOf = async (...flags: string[]) =>
+    (await runCli(["user", "import", file, "--dry-run", ...flags, "--supernode", served.address])).exit;
+  expect(await exitOf()).toBe(Exit.DONE);
+  await users.remove("anna");
+  await users.add("anna", { secretKey: "another-secret" });
+  expect([await exitOf(), await exitOf("--partial")]).toEqual([Exit.PRECONDITION, Exit.DONE]);
 });
 
 test("the library and a mount neither remove the directory of a bucket, nor move a private bucket into a public one", async () => {

@@ -1,4 +1,5 @@
 import { Command, Option } from "clipanion";
+import { ADMINS, requireRole } from "../../../core/access/table.ts";
 import { parseDate } from "../../../core/base/date.ts";
 import { Exit, ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
 import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
@@ -44,6 +45,7 @@ export class ConfirmClockCommand extends ClientCommand {
     if (timeMs === undefined) throw new QdfsError("BAD_USAGE", "DATE must be today's date, in the form 2027-06-30");
     const { realRuntime } = await import("../../../adapters/runtime/runtime.ts");
     return await this.withClient(async (client) => {
+      requireRole("confirm the clock", ADMINS, client.grant);
       const { steps, fastestMs } = await client.clocks();
       const buckets =
         steps.jumps.length === 0 ? [] : await new Buckets(client, realRuntime("quiet")).list().catch(ignoreUnavailable);

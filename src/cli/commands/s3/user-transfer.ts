@@ -93,6 +93,7 @@ class UserImportCommand extends UserCommand {
     );
     const preview = result.leftOut.length > 0 && !partial ? "with --partial, this would import" : "this would import";
     printImport(output, result, dryRun ? preview : "imported");
+    if (result.leftOut.length > 0 && !partial) throw new QdfsError("WRONG_STATE", "without --partial, nothing would be imported");
     return Exit.DONE;
   }
 }
