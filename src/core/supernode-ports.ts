@@ -167,6 +167,8 @@ export interface CatalogueWrites {
   readonly cursors?: readonly { readonly diskId: string; readonly sequence: number }[];
   /** By disk: what it has last said of itself in its change log (P34). */
   readonly heard?: ReadonlyMap<string, HeardCommits>;
+  /** Entries of `CatalogueStore.wholeSince`, which replace those with the same keys. */
+  readonly wholeSince?: ReadonlyMap<string, number>;
 }
 
 export interface CatalogueQuery {
@@ -258,6 +260,8 @@ export interface CatalogueStore {
   /** The last sequence number of that disk's change log that is included; 0: none. */
   cursor(diskId: string): number;
   heard(diskId: string): HeardCommits | undefined;
+  /** Since when the past of each top-level directory is whole (supernode/catalogue/whole-past.ts). */
+  wholeSince(): ReadonlyMap<string, number>;
   /** Removes everything except `heard`, so that a rebuild can begin. */
   clear(): void;
   /** Work for idle moments, such as a checkpoint of a long log. */

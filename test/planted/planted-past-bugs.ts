@@ -67,7 +67,7 @@ export const PAST_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   }),
   bug("restore-deletes-only-copy", "a restore deletes the copy of a purged file", PLAN_TEST, {
     file: "src/frontends/past/rollback-plan.ts",
-    find: "copies.push([file.path, copy])",
-    replace: "copy",
+    find: "if (await this.#mayLackFiles(path))",
+    replace: "if (false)",
   }),
 ];

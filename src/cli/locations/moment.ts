@@ -1,8 +1,11 @@
-/** The time that a command has got with `--at`. It resolves names as of that time, and says what may be missing. */
+/**
+ * The time that a command has got with `--at`. It resolves names as of that time.
+ * If anything may be missing, the command fails at its end.
+ */
 
 import type { Client } from "../../client/connect.ts";
 import { missingThen } from "../../client/files/past.ts";
-import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { typedName } from "../../core/base/path.ts";
 import { markerOf } from "../../core/base/register-name.ts";
@@ -10,7 +13,7 @@ import { formatTime } from "../../core/base/units.ts";
 import type { WindowClocks } from "../../core/cluster/retention/window.ts";
 import type { Version } from "../../core/wire/generated/messages.ts";
 import { Buckets } from "../../frontends/buckets/buckets.ts";
-import { ambiguityOf, coverageOf, type PastStore } from "../../frontends/past/coverage.ts";
+import { ambiguityOf, isInWindow, lossIn, type PastStore } from "../../frontends/past/coverage.ts";
 import { parseMoment } from "../flags/at-flag.ts";
 import type { Output } from "../output/output.ts";
 import { type Candidate, candidatesOf } from "./patterns.ts";
@@ -21,8 +24,6 @@ export class Moment {
   readonly clocks: WindowClocks;
   readonly store: PastStore;
   readonly #output: Output;
-  /** The doubts and paths that have been warned of. */
-  readonly #said = new Set<string>();
 
   /** `text` is the value of `--at`. An age counts back from the cluster time. */
   constructor(client: Client, runtime: PastStore["runtime"], output: Output, text: string, clocks: WindowClocks) {
@@ -33,47 +34,40 @@ export class Moment {
     output.notice(`as it was at ${formatTime(this.atMs)}`);
   }
 
-  /** Warns unless the past of the directory is exact. Returns whether it is. */
-  async check(directory: Path, clocks: WindowClocks = this.clocks): Promise<boolean> {
-    const { doubt } = await coverageOf(this.store, markerOf(directory), this.atMs, clocks);
-    this.#sayDoubt(doubt);
-    return doubt === "";
+  /** Returns an error if files of that time may be missing from the directory. */
+  async lossIn(directory: Path): Promise<QdfsError | undefined> {
+    return await lossIn(this.store, directory, this.atMs, await this.store.client.clocks());
   }
 
-  /** Runs work that reads the past of a directory. The window is checked before and after, because it can shrink meanwhile. */
+  /** Runs work that reads the past of a directory, and then checks that this past was whole. */
   async reading(directory: Path, work: () => Promise<void>): Promise<void> {
-    const isExact = await this.check(directory);
-    await work();
-    if (isExact) await this.check(directory, await this.store.client.clocks());
+    await work().catch(async (error: unknown) => {
+      if (codeOf(error) === "NOT_FOUND") this.#output.failLater(await this.lossIn(directory));
+      throw error;
+    });
+    this.#output.failLater(await this.lossIn(directory));
   }
 
-  #sayDoubt(doubt: string): void {
-    if (doubt === "" || this.#said.has(doubt)) return;
-    this.#said.add(doubt);
-    this.#output.warning(`files or versions of that time may be missing: ${doubt}`, { inexact: doubt });
-  }
-
-  /** Whether a gap in the file's history may hide a version. Inside a window, the gap is older, and so is harmless. */
+  /** Whether a gap in the file's history may hide a version. */
   async mayLackVersion(path: Path): Promise<boolean> {
-    return (await coverageOf(this.store, path, this.atMs, this.clocks)).doubt !== "";
+    return !(await isInWindow(this.store, path, this.atMs, this.clocks));
   }
 
   /** Call this for a file whose history has a gap. */
   async sayUncertain(path: Path): Promise<void> {
-    if (this.#said.has(path)) return;
-    this.#said.add(path);
     if (!(await this.mayLackVersion(path))) return;
-    this.#output.warning(`${typedName(path)} may have had another version then, which is no longer kept`, { uncertain: path });
+    const message = `${typedName(path)} may have had another version then, which is no longer kept`;
+    this.#output.failLater(new QdfsError("INCOMPLETE", message, { path }));
   }
 
   /** The candidates for patterns: the files and directories of that time. With `orNow`, those of today count, too. */
   async *names(directory: Path, { orNow = false, filesOnly = false } = {}): AsyncIterable<Candidate> {
-    await this.check(directory);
     for await (const { path, past, now, isDropped } of this.store.client.past(directory, this.atMs)) {
       if (past === undefined && !(isDropped && (await this.mayLackVersion(path))) && !(orNow && now !== undefined)) continue;
       if (filesOnly) yield path;
       else yield* candidatesOf(path, directory);
     }
+    this.#output.failLater(await this.lossIn(directory));
   }
 
   /** A file hides a directory of the same name. */
@@ -94,7 +88,8 @@ export class Moment {
    */
   async file(typed: TypedFile, instead: string): Promise<TypedFile & { readonly stored: Version }> {
     const path = typed.version === 0 ? typed.path : `${typed.path}@${typed.version}`;
-    this.#sayDoubt(ambiguityOf(this.clocks, this.atMs) ?? "");
+    const ambiguity = ambiguityOf(this.clocks, this.atMs);
+    if (ambiguity !== undefined) this.#output.failLater(new QdfsError("INCOMPLETE", ambiguity));
     const { version, isDropped, isUncertain } = await this.store.client.versionAtTime(path, this.atMs);
     if (isUncertain) await this.sayUncertain(path);
     if (version !== undefined) return { path, version: version.version, stored: version };
@@ -104,7 +99,7 @@ export class Moment {
     }
     if (await this.#wasDirectory(path).catch(ignoreFailure))
       throw new QdfsError("BAD_USAGE", `${path} is a directory at that time: ${instead}`, { path });
-    const isExact = await this.check(path);
-    throw missingThen(path, isDropped && !isExact);
+    this.#output.failLater(await this.lossIn(path).catch(ignoreFailure));
+    throw missingThen(path, isDropped && (await this.mayLackVersion(path)));
   }
 }

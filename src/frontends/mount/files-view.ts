@@ -15,7 +15,7 @@ import { isSealed } from "../../core/register/sealed.ts";
 import type { Version } from "../../core/wire/generated/messages.ts";
 import { Buckets } from "../buckets/buckets.ts";
 import { RecentValues } from "../buckets/recent.ts";
-import { coverageOf, type PastStore } from "../past/coverage.ts";
+import { isInWindow, type PastStore } from "../past/coverage.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { MountOptions } from "./types.ts";
 import { VERSIONS_NAME, VersionsView } from "./versions-view.ts";
@@ -142,7 +142,7 @@ export class FilesView implements View {
   /** Inside the window of its bucket, a gap in a file's history is older than the mount's time, and hides nothing. */
   async #isExact(name: Path, atMs: number): Promise<boolean> {
     const clocks = await this.#clocks.get("", () => this.#client.clocks().catch(ignoreFailure));
-    return clocks !== undefined && (await coverageOf(this.#store, name, atMs, clocks)).doubt === "";
+    return clocks !== undefined && (await isInWindow(this.#store, name, atMs, clocks));
   }
 
   async #version(name: Path): Promise<Version | undefined> {

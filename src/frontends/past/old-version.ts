@@ -7,7 +7,7 @@ import type { Path } from "../../core/base/ids.ts";
 import { privateHeaders } from "../../core/bucket-settings/public-acl.ts";
 import type { Version } from "../../core/wire/generated/messages.ts";
 import { storedId } from "../buckets/versions.ts";
-import { MADE_BY, PUBLIC_ACL } from "../s3-protocol/attributes.ts";
+import { PUBLIC_ACL } from "../s3-protocol/attributes.ts";
 
 export interface Reversal {
   readonly path: Path;
@@ -30,11 +30,6 @@ export function losesPublicAcl({ earlier, current }: Reversal): boolean {
 /** Equal keys mean equal content. Content that was assembled from parts has no checksum, but its copies share its chunks. */
 export function contentKey({ sizeBytes, checksum, extents }: Pick<Version, "sizeBytes" | "checksum" | "extents">): string {
   return `${sizeBytes} ${checksum || JSON.stringify(extents)}`;
-}
-
-/** Whether an S3 client has made the version from another object. */
-export function isS3Copy({ headers }: Version): boolean {
-  return headers[MADE_BY] === "Copy" || headers[MADE_BY] === "CompleteMultipartUpload";
 }
 
 /** Whether `reverse` would change nothing but the version number. */

@@ -1,14 +1,16 @@
 /** Decides what to restore and delete, so that a directory is as it was. `qdfs restore` and the web console carry it out. */
+
 import type { PastFile, PastListing } from "../../client/files/past.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import type { Path } from "../../core/base/ids.ts";
+import { ROOT } from "../../core/base/path.ts";
 import { directoriesAbove, markerOf } from "../../core/base/register-name.ts";
 import type { WindowClocks } from "../../core/cluster/retention/window.ts";
 import { FILES_IN_FLIGHT } from "../../core/limits.ts";
 import type { Version } from "../../core/wire/generated/messages.ts";
 import { bucketOf } from "../buckets/bucket-name.ts";
-import { type Coverage, coverageOf, type PastStore } from "./coverage.ts";
-import { contentKey, isReversed, isS3Copy, type Reversal } from "./old-version.ts";
+import { isInWindow, lossIn, type PastStore } from "./coverage.ts";
+import { contentKey, isReversed, type Reversal } from "./old-version.ts";
 
 export type Step =
   | ({ readonly kind: "restore" } & Reversal)
@@ -31,7 +33,9 @@ export class RollbackPlan {
   readonly #directory: Path;
   readonly #atMs: number;
   #clocks: WindowClocks;
-  readonly #coverages = new Map<string | undefined, Promise<Coverage>>();
+  /** By bucket: whether the time is inside its window, and whether files may be missing from it. */
+  readonly #windows = new Map<string | undefined, Promise<boolean>>();
+  readonly #losses = new Map<string | undefined, Promise<unknown>>();
   readonly #restoredContents = new Set<string>();
   readonly #newFiles: NewFile[] = [];
   /** The files whose history has a gap at that time. Inside a window, the gap is older, and so is harmless. */
@@ -55,7 +59,7 @@ export class RollbackPlan {
   async #stepsFor(file: PastFile, { earlier, current }: NonNullable<PastFile["changed"]>): Promise<readonly Step[]> {
     const { path } = file;
     if (file.isDropped || file.isUncertain) this.#withGaps.add(path);
-    const isUncertain = this.#withGaps.has(path) && (await this.#coverage(path)).doubt !== "";
+    const isUncertain = await this.#mayLackVersion(path);
     if (earlier === undefined) {
       if (isUncertain) return [{ kind: "lost", path }];
       // The directory itself stays, and so do buckets, which have settings beside their markers.
@@ -73,52 +77,30 @@ export class RollbackPlan {
   async newFiles(): Promise<readonly NewFile[]> {
     // The time may have left a window while the steps were carried out.
     this.#clocks = await this.#store.client.clocks();
-    this.#coverages.clear();
+    this.#windows.clear();
     const risks = new Map<Path, string>();
     const spare = (path: Path, risk: string): void => {
       for (const name of [path, ...directoriesAbove(path).map(markerOf)]) risks.set(name, risk);
     };
-    const copies: (readonly [Path, Version])[] = [];
     await forEachConcurrently(this.#newFiles, FILES_IN_FLIGHT, async (file) => {
-      const risk = await this.#riskOf(file, (copy) => copies.push([file.path, copy]));
+      const risk = await this.#riskOf(file);
       if (risk !== undefined) spare(file.path, risk);
     });
-    const unknown = await this.#withoutOriginal(copies.map(([, copy]) => copy));
-    for (const [path, copy] of copies)
-      if (unknown.has(contentKey(copy))) spare(path, "it was copied here, and its original may have been purged");
     return this.#newFiles.map((file) => ({ ...file, risk: risks.get(file.path) }));
   }
 
-  /** `onCopy` gets the versions that are at risk unless their original is found. */
-  async #riskOf({ path, current }: NewFile, onCopy: (copy: Version) => void): Promise<string | undefined> {
-    const { doubt, keepsDeleted } = await this.#coverage(path);
-    if (doubt !== "" && this.#withGaps.has(path)) return "its version of that time may be gone";
+  async #riskOf({ path, current }: NewFile): Promise<string | undefined> {
+    if (await this.#mayLackVersion(path)) return "its version of that time may be gone";
     if (this.#restoredContents.has(contentKey(current))) return undefined;
-    // A rename by downloading, uploading and deleting leaves no trace once the old name is gone.
-    if (!keepsDeleted) return "it may have had another name then, which is no longer kept";
+    // A rename by copying and deleting leaves no trace once the old name is erased.
+    if (await this.#mayLackFiles(path)) return "it may have had another name then, which is no longer kept";
     for await (const version of this.#versionsSince(path, current)) {
       if (this.#restoredContents.has(contentKey(version))) continue;
-      // S3 clients rename by copying and deleting. Only a window proves that the old name was not purged.
-      if (doubt !== "" && isS3Copy(version) && version.sizeBytes > 0) onCopy(version);
       // A move passes on the file's ID and its modification time. An upload has no such ID.
       const wasMoved = Boolean(version.fileId) && version.modifiedAtMs <= this.#atMs;
       if (wasMoved) return "it seems to have been moved here, and is not restored under its old name";
     }
     return undefined;
-  }
-
-  /** The content keys of these copies that neither an unchanged file nor a later upload in the directory has. */
-  async #withoutOriginal(copies: readonly Version[]): Promise<ReadonlySet<string>> {
-    const { client } = this.#store;
-    const unknown = new Set(copies.map(contentKey));
-    if (unknown.size === 0) return unknown;
-    for await (const { past, path, changed } of client.past(this.#directory, this.#atMs)) {
-      if (past?.checksum) unknown.delete(contentKey({ ...past, extents: [] }));
-      for await (const version of changed ? this.#versionsSince(path, changed.current) : [])
-        if (!isS3Copy(version)) unknown.delete(contentKey(version));
-      if (unknown.size === 0) break;
-    }
-    return unknown;
   }
 
   async *#versionsSince(path: Path, current: Version): AsyncGenerator<Version, undefined> {
@@ -130,9 +112,19 @@ export class RollbackPlan {
     }
   }
 
-  #coverage(path: Path): Promise<Coverage> {
-    const coverage = this.#coverages.get(bucketOf(path)) ?? coverageOf(this.#store, path, this.#atMs, this.#clocks);
-    this.#coverages.set(bucketOf(path), coverage);
-    return coverage;
+  async #mayLackVersion(path: Path): Promise<boolean> {
+    if (!this.#withGaps.has(path)) return false;
+    const isExact = this.#windows.get(bucketOf(path)) ?? isInWindow(this.#store, path, this.#atMs, this.#clocks);
+    this.#windows.set(bucketOf(path), isExact);
+    return !(await isExact);
+  }
+
+  /** Whether files of that time may be missing from the bucket of this path. */
+  async #mayLackFiles(path: Path): Promise<boolean> {
+    const bucket = bucketOf(path);
+    const directory = this.#directory === ROOT && bucket !== undefined ? `/${bucket}` : this.#directory;
+    const loss = this.#losses.get(bucket) ?? lossIn(this.#store, directory, this.#atMs, this.#clocks);
+    this.#losses.set(bucket, loss);
+    return (await loss) !== undefined;
   }
 }

@@ -15,17 +15,18 @@ import { isInternalName, isMultipart, isRegisterName } from "../../core/base/reg
 import { configurationOf, isReplica, partitionOf } from "../../core/cluster/map/map.ts";
 import { deadOf } from "../../core/cluster/map/standing.ts";
 import { hasSeveral } from "../../core/cluster/map/supernodes.ts";
-import { CHANGES_MAX, ERASED_KEPT_MAX } from "../../core/limits.ts";
+import { CATALOGUE_BEHIND_MS, CHANGES_MAX, ERASED_KEPT_MAX } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { compareBallots, formatBallot, isAbsent } from "../../core/register/ballot.ts";
 import { headAlone, NO_VERSION } from "../../core/register/head.ts";
-import type { CatalogueStore, CatalogueWrites, HeardCommits, ListedFile } from "../../core/supernode-ports.ts";
+import type { CatalogueStore, CatalogueWrites, ErasedFile, HeardCommits, ListedFile } from "../../core/supernode-ports.ts";
 import { headCodec } from "../../core/wire/codec.ts";
 import { type Ballot, type ChangeBatch, type ClusterMap, type Held, Kind } from "../../core/wire/generated/messages.ts";
 import { type HeadSummary, summarizeHead } from "../../core/wire/head-summary.ts";
 import { FollowedLog } from "./followed-log.ts";
 import { PendingFile } from "./pending-file.ts";
 import { Revisions } from "./revisions.ts";
+import { WholePast } from "./whole-past.ts";
 
 /** Pause between two commits of the catalogue while no listing waits. */
 const CATALOGUE_COMMIT_MS = 400;
@@ -36,6 +37,7 @@ const RECENT_LISTED_MAX = 32_768;
 
 export class Catalogue {
   readonly revisions: Revisions;
+  readonly past: WholePast;
   readonly #runtime: Runtime;
   readonly #store: CatalogueStore;
   readonly #map: () => ClusterMap;
@@ -65,6 +67,7 @@ export class Catalogue {
   constructor(runtime: Runtime, store: CatalogueStore, map: () => ClusterMap) {
     this.#runtime = runtime;
     this.revisions = new Revisions(runtime.random);
+    this.past = new WholePast(store, runtime.clock);
     this.#committedMs = runtime.clock.monotonicMs();
     this.#store = store;
     this.#map = map;
@@ -93,6 +96,7 @@ export class Catalogue {
 
   /** Schedules a rebuild, as the catalogue may show erased files. A sole SuperNode skips it: no other could list meanwhile. */
   #outdate(why: string): void {
+    this.past.beginAnew();
     if (hasSeveral(this.#map())) this.#outdated = why;
   }
 
@@ -100,6 +104,7 @@ export class Catalogue {
   #beginAnew(): void {
     this.#store.clear();
     this.revisions.clear();
+    this.past.beginAnew();
     this.#runtime.log.warn("this SuperNode makes a new list of all files", { why: this.#outdated });
     for (const held of [this.#logs, this.#pending, this.#ready, this.#erased, this.#recent, this.#moved]) held.clear();
     this.#outdated = "";
@@ -125,6 +130,7 @@ export class Catalogue {
   take(node: NodeNumber, batch: ChangeBatch): void {
     const log = this.log(batch.diskId);
     const before = log.through;
+    const wasAway = this.#runtime.clock.monotonicMs() - (log.coveredAtMs ?? -Infinity) > CATALOGUE_BEHIND_MS;
     this.#hear(batch);
     for (const change of batch.changes) {
       if (change.sequence <= before) continue; // already read
@@ -136,6 +142,7 @@ export class Catalogue {
       }
       const { ballot } = change;
       if (change.erased) {
+        if (wasAway && this.#isUnseen(change.path, ballot)) this.past.noteErased(change.path);
         this.erase(change.path, ballot);
         continue;
       }
@@ -148,6 +155,20 @@ export class Catalogue {
     if (log.erasures >= ERASED_KEPT_MAX && !isFirst) this.#outdate("more files were erased than the change logs remember");
     const complete = batch.changes.length < CHANGES_MAX;
     log.readThrough(batch.through, batch.current, complete, this.#runtime.clock.monotonicMs());
+  }
+
+  /** Whether nothing is known of an erased file. It may have been written, deleted and erased while no log was read. */
+  #isUnseen(path: Path, ballot: Ballot): boolean {
+    const recent = this.#recent.get(path);
+    if (isInternalName(path) || (recent !== undefined && compareBallots(ballot, recent) <= 0)) return false;
+    return this.unlessDamaged(() => this.#store.entry(path)) === undefined;
+  }
+
+  /** `newest`: what this transaction lists of the file. It may already be that of a new file with the same name. */
+  #noteErased({ path, ballot }: ErasedFile, newest: ListedFile | undefined): void {
+    if (isInternalName(path)) return;
+    const last = [newest, this.#store.entry(path)].find((file) => file && compareBallots(file.ballot, ballot) <= 0);
+    if (last !== undefined) this.past.noteErased(path, last.tombstone ? last.writtenAtMs : undefined);
   }
 
   /**
@@ -251,6 +272,8 @@ export class Catalogue {
         ...listed.filter((file) => file.version === 0),
         ...[...this.#erased].map(([path, ballot]) => ({ path, ballot, wasDeleted: true })),
       ];
+      const newest = new Map(erased.length === 0 ? [] : files.map((file) => [file.path, file]));
+      for (const one of erased) this.#noteErased(one, newest.get(one.path));
       const atMs = Math.round(this.#runtime.clock.wallMs());
       this.#apply({ files, erased: erased.map((one) => ({ ...one, atMs })) });
       this.revisions.note([...files, ...erased]);
@@ -271,7 +294,8 @@ export class Catalogue {
 
   #apply(writes: CatalogueWrites): void {
     const cursors = [...this.#moved].map((log) => ({ diskId: log.diskId, sequence: log.resolved }));
-    this.#store.apply({ ...writes, cursors, heard: this.#heard });
+    this.#store.apply({ ...writes, cursors, heard: this.#heard, wholeSince: this.past.unstored });
+    this.past.unstored.clear();
     this.#heard.clear();
     this.#moved.clear();
   }

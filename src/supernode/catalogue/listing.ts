@@ -172,7 +172,8 @@ export class Listing {
     const incomplete = await this.#listingWait.untilComplete(this.#directoryScope(prefix, ""));
     const live = this.#store.usage(prefix);
     const { files, sizeBytes, storedBytes } = live;
-    const usage = { files, sizeBytes, storedBytes: storedBytes * this.#map().policy.n, incomplete };
+    const past = request.past && { wholeSinceMs: this.#catalogue.past.sinceMs(prefix) };
+    const usage = { files, sizeBytes, storedBytes: storedBytes * this.#map().policy.n, incomplete, ...past };
     if (!request.reclaimable) return usage;
     const { versionedSinceMs } = request;
     return {

@@ -176,6 +176,7 @@ function catalogueOf(store: CatalogueStore, proc: SimProcess): CatalogueStore {
     changes: (after, base, limit) => store.changes(after, base, limit),
     cursor: (diskId) => store.cursor(diskId),
     heard: (diskId) => store.heard(diskId),
+    wholeSince: () => store.wholeSince(),
     clear: () => store.clear(),
     maintain: () => store.maintain(),
     get hasWorkLeft() {

@@ -129,8 +129,10 @@ test("if mv mixes the files of all buckets, its undo restores the old names", as
 
 test("restore --delete warns only for the top directory, and its undo brings the newer files back", async () => {
   const rollBack = ["restore", "-r", "--at", "1h", "--delete", "--force"];
-  expect((await cluster.ok([...rollBack, "-n", "/docs"])).stderr).not.toContain("every file");
-  const { stderr } = await cluster.ok([...rollBack, "home:/"], ELSEWHERE);
+  // That time is before the store began, so its past is not known to be whole.
+  expect(await cluster.run([...rollBack, "-n", "/docs"])).toMatchObject({ exit: 12, stderr: expect.not.stringContaining("every file") });
+  const { exit, stderr } = await cluster.run([...rollBack, "home:/"], ELSEWHERE);
+  expect(exit).toBe(12);
   expect(await files()).toEqual([]);
   await follow(stderr, "restore");
   expect(await files()).toEqual(FILES);

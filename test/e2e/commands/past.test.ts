@@ -50,6 +50,20 @@ test("a directory can be listed, read and restored as it was at a time", async (
   expect(await paths("ls", "-r", "/t")).toContain("/t/d/deep");
 });
 
+test("a download of the past that lacks a purged file fetches the others, and fails", async () => {
+  using files = scratch();
+  for (const name of ["a", "b"]) await put(`/project/${name}`, "first");
+  await Bun.sleep(50);
+  const download = ["get", "-r", "--at", new Date().toISOString(), "/project"];
+  await Bun.sleep(50);
+  await cluster.ok(["rm", "/project/b"]);
+  expect((await cluster.ok([...download, "-q", join(files.path, "whole")])).stderr).toBe("");
+  await cluster.ok(["purge", "/project/b"]);
+  const lacking = await cluster.run([...download, join(files.path, "lacking")]);
+  expect(lacking).toMatchObject({ exit: 12, stderr: expect.stringContaining("its past is whole only since") });
+  expect(readdirSync(join(files.path, "lacking"))).toEqual(["a"]);
+});
+
 test("a single version can be deleted for good", async () => {
   for (const text of ["first", "secret", "last"]) await put("/notes", text);
   const versions = async () => (await cluster.rows<{ version: number }>(["versions", "/notes"])).map(({ version }) => version);
@@ -76,7 +90,7 @@ test.if(LONG)("patterns, and whether a name is a file or a directory, refer to t
   const both = await cluster.ok(["get", at, "/then/a.txt@3", "-"]);
   expect([both.stdout.toString(), both.stderr]).toEqual(["a.txt", expect.stringContaining("--at overrides @3")]);
 
-  expect((await cluster.ok(["cp", "-r", at, "/then", "/copy"])).stderr).toContain("may be missing");
+  expect((await cluster.ok(["cp", "-r", at, "/then", "/copy"])).stderr).not.toContain("may be missing");
   await cluster.ok(["cp", at, "/then/file", "/copy/single"]);
   await cluster.ok(["cp", "-r", at, "/then/dir", "/copy/sub"]);
   expect(await pathsOf("ls", "-r", "/copy")).toEqual(["/copy/a.txt", "/copy/dir/b", "/copy/file", "/copy/single", "/copy/sub/b"]);
@@ -89,7 +103,10 @@ test.if(LONG)("the time that `versions` prints finds that version, and its loss 
   const [, at = ""] = /@2 .*(\d{4}-\S+ \S+Z)/.exec(await textOf("versions", "/gap")) ?? [];
   expect(await textOf("get", "--at", at, "/gap", "-")).toBe("two");
   await cluster.ok(["rm", "--discard", "2", "/gap"]);
-  expect((await cluster.ok(["get", "--at", at, "/gap", "-"])).stderr).toContain("may have had another version");
+  expect(await cluster.run(["get", "--at", at, "/gap", "-"])).toMatchObject({
+    exit: 12,
+    stderr: expect.stringContaining("may have had another version"),
+  });
 });
 
 test.if(LONG)("an undo changes nothing in a dry run, and deletes nothing after a failure", async () => {
@@ -109,6 +126,6 @@ test.if(LONG)("an undo spares a renamed file whose old name was purged", async (
   const undo = ["restore", "-r", "--at", new Date().toISOString(), "--delete", "/renamed"];
   await cluster.ok(["mv", "/renamed/a", "/renamed/b"]);
   await cluster.ok(["purge", "/renamed"]);
-  expect((await cluster.run(undo)).stderr).toContain("not deleted, because it seems to have been moved here");
+  expect((await cluster.run(undo)).stderr).toContain("not deleted, because it may have had another name then");
   expect(await pathsOf("ls", "/renamed")).toEqual(["/renamed/b"]);
 });

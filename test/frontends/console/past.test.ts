@@ -50,7 +50,7 @@ test("a folder is listed page by page, without the deleted files that a user may
   for (const name of ["a", "b/deep", "secret/c"]) await client.remove(`${path}/${name}`);
   await put(`${path}/later/d`);
   const { json: first } = await root.call("GET past", { path, at, limit: "2" });
-  expect([pathsIn(first.entries), first.incomplete]).toEqual([[`${path}/a`, `${path}/b`], expect.stringContaining("--keep")]);
+  expect([pathsIn(first.entries), first.incomplete]).toEqual([[`${path}/a`, `${path}/b`], ""]);
   expect(pathsIn((await root.call("GET past", { path, at, after: first.next })).json.entries)).toEqual([`${path}/secret`]);
   await served.changeUsers(userWith("anna", allow(["*"], ["docs", "docs/*"]), deny(["DeleteObject"], ["docs/*secret*"])));
   const anna = await served.signIn("anna");
@@ -86,7 +86,9 @@ test("new files are deleted, unless they may be the only copy of an old one", as
   await client.move("/docs/outside", "/docs/m/moved-in");
   await put("/docs/m/moved-in", "edited");
   await put("/docs/m/old-photo", "uploaded", { modifiedAtMs: 1_000 });
-  await put("/bare/unknown");
+  for (const name of ["erased", "unknown"]) await put(`/bare/${name}`);
+  await client.remove("/bare/erased");
+  await client.purge("/bare", { trash: true });
   const { created, exceptions } = await preview("/docs/m", at);
   expect([created, exceptions].map(pathsIn)).toEqual([["/docs/m/old-photo", "/docs/m/renamed"], ["/docs/m/moved-in"]]);
   expect(await preview("/bare", at)).toMatchObject({ created: [], exceptions: [{ path: "/bare/unknown" }] });

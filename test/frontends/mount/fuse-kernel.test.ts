@@ -118,9 +118,12 @@ describe.if(canMount)("a mount", () => {
     await using point = new MountPoint();
     const places = ["--log-file", join(cluster.dir, "past.log"), "--cache", join(cluster.dir, "past")];
     const command = ["mount", "/shared", point.path, "--background", "--local-locks", "-q", ...places];
-    expect((await fails(cluster, Exit.NOT_FOUND, [...command, "--at", "9d"])).stderr).toStartWith("files or versions of");
-    const { stdout, stderr } = await cluster.ok([...command, "--at", "0s", "--json"]);
-    expect(JSON.parse(stderr).warning.inexact).toContain("--keep");
+    expect((await fails(cluster, Exit.NOT_FOUND, [...command, "--at", "9d"])).stderr).toStartWith("files of that time may be missing");
+    await cluster.ok(["put", "-", "/shared/purged"], { stdin: "lost" });
+    const at = new Date().toISOString();
+    for (const verb of ["rm", "purge"]) await cluster.ok([verb, "/shared/purged"]);
+    const { stdout, stderr } = await cluster.ok([...command, "--at", at, "--json"]);
+    expect(JSON.parse(stderr).warning.inexact).toContain("whole only since");
     expect(fs.readFileSync(`/proc/${JSON.parse(stdout.toString()).pid}/cmdline`, "utf8")).toContain("--local-locks");
     await point.unmount();
   });

@@ -5,7 +5,7 @@ import { Moment } from "../../../src/cli/locations/moment.ts";
 import { DAY_MS } from "../../../src/core/base/units.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { storedId } from "../../../src/frontends/buckets/versions.ts";
-import type { PastStore } from "../../../src/frontends/past/coverage.ts";
+import { lossIn, type PastStore } from "../../../src/frontends/past/coverage.ts";
 import { reverse } from "../../../src/frontends/past/old-version.ts";
 import { RollbackPlan } from "../../../src/frontends/past/rollback-plan.ts";
 import { ClusterSide } from "../../../src/host/sync/cluster-side.ts";
@@ -46,32 +46,51 @@ beforeAll(async () => {
 });
 afterAll(() => world.close());
 
-test("outside a window, a copy is deleted only if its original is known", async () => {
-  for (const name of ["purged", "trashed", "unchanged"]) await put(`/plain/c/${name}`);
+test("once a file of that time has been purged, the past is not whole, and new files may be its only copies", async () => {
+  await store.buckets.create("other", "");
+  for (const name of ["purged", "trashed", "earlier"]) await put(`/plain/c/${name}`);
+  await must("DELETE", "/plain/c/earlier");
   const atMs = await moment();
-  await put("/plain/c/temporary");
-  for (const name of ["purged", "trashed", "unchanged", "temporary"]) await copy(`/plain/c/${name}`, `/plain/c/of-${name}`);
-  await copy("/plain/c/purged", "/kept/c/inside");
-  for (const name of ["copied-parts", "sent-parts"]) {
-    const [path, uploadId] = [`/plain/c/${name}`, await world.beginUpload("plain", `c/${name}`)];
-    const query = { uploadId, partNumber: "1" };
-    const text = name === "sent-parts" ? "new" : "/plain/c/purged";
-    await (name === "sent-parts" ? must("PUT", path, { query, body: text }) : copy(text, path, query));
-    const part = `<Part><PartNumber>1</PartNumber><ETag>${Bun.MD5.hash(text, "hex")}</ETag></Part>`;
-    await must("POST", path, { query: { uploadId }, body: `<CompleteMultipartUpload>${part}</CompleteMultipartUpload>` });
+  const lossAt = async (directory: string, ms = atMs) => (await lossIn(store, directory, ms, await store.client.clocks()))?.code;
+  await store.client.purge("/plain/c/earlier", { trash: true });
+  for (const name of ["purged", "trashed"]) {
+    await copy(`/plain/c/${name}`, `/plain/c/of-${name}`);
+    await must("DELETE", `/plain/c/${name}`);
   }
-  await must("DELETE", "/plain/c/purged");
-  await store.client.purge("/plain/c", { trash: true });
-  for (const name of ["trashed", "temporary"]) await must("DELETE", `/plain/c/${name}`);
-  expect((await planOf("/plain/c", atMs)).fates).toEqual({
-    "of-purged": "spared",
-    "copied-parts": "spared",
-    "of-trashed": "deleted",
-    "of-unchanged": "deleted",
-    "of-temporary": "deleted",
-    "sent-parts": "deleted",
-  });
+  await copy("/plain/c/of-purged", "/kept/c/inside");
+  expect(await lossAt("/plain/c")).toBeUndefined();
+  expect((await planOf("/plain/c", atMs)).fates).toEqual({ "of-purged": "deleted", "of-trashed": "deleted" });
+
+  await store.client.purge("/plain/c/purged", { trash: true });
+  expect(await Promise.all(["/plain/c", "/", "/other", "/kept"].map((one) => lossAt(one)))).toEqual([
+    "INCOMPLETE",
+    "INCOMPLETE",
+    undefined,
+    undefined,
+  ]);
+  expect((await planOf("/plain/c", atMs)).fates).toEqual({ "of-purged": "spared", "of-trashed": "deleted" });
   expect((await planOf("/kept/c", atMs)).fates).toEqual({ inside: "deleted" });
+  expect(await lossAt("/plain/c", await moment())).toBeUndefined();
+  // Nothing is known of the time before the SuperNode began its list.
+  expect(await lossAt("/other", atMs - DAY_MS)).toBe("INCOMPLETE");
+});
+
+test.each([
+  ["its only version is discarded, and its name purged", (path: string) => erase(path).then(() => store.client.purge(path, { trash: true }))],
+  [
+    "its name is used again at once",
+    async (path: string) => {
+      await store.client.remove(path);
+      await store.client.purge(path, { trash: true });
+      await put(path);
+    },
+  ],
+])("the loss of a file is recorded if %s", async (_, lose) => {
+  await put("/plain/lost/a");
+  const atMs = await moment();
+  await lose("/plain/lost/a");
+  expect(await lossIn(store, "/plain/lost", atMs, await store.client.clocks())).toMatchObject({ code: "INCOMPLETE" });
+  await store.client.purge("/plain/lost", { trash: true });
 });
 
 test.each([
@@ -86,7 +105,7 @@ test.each([
   const { steps, fates } = await planOf(directory, atMs);
   expect([steps.length, fates.a]).toEqual([losses, losses ? undefined : "deleted"]);
   const { client, runtime } = store;
-  const then = new Moment(client, runtime, { notice() {}, warning() {} }, new Date(atMs).toISOString(), await client.clocks());
+  const then = new Moment(client, runtime, { notice() {}, failLater() {} }, new Date(atMs).toISOString(), await client.clocks());
   const failed: string[] = [];
   await Array.fromAsync(new ClusterSide(client, directory, { moment: then }).items((path) => failed.push(path)));
   expect(failed.length).toBe(losses);

@@ -85,6 +85,7 @@ export class MemoryCatalogueStore implements CatalogueStore {
   readonly #steps = new Map<Path, Steps>();
   readonly #cursors = new Map<string, number>();
   readonly #heard = new Map<string, HeardCommits>();
+  readonly #wholeSince = new Map<string, number>();
   readonly #changedAtUs = new Map<Path, number>();
   /** The markers of the directories that exist. */
   readonly #directories = new Set<Path>();
@@ -107,12 +108,13 @@ export class MemoryCatalogueStore implements CatalogueStore {
     for (const [diskId, sequence] of this.#cursors) copy.#cursors.set(diskId, sequence);
     for (const [diskId, heard] of this.#heard) copy.#heard.set(diskId, heard);
     for (const [marker, atUs] of this.#changedAtUs) copy.#changedAtUs.set(marker, atUs);
+    for (const [top, atMs] of this.#wholeSince) copy.#wholeSince.set(top, atMs);
     for (const marker of this.#directories) copy.#directories.add(marker);
     copy.#log = { ...this.#log };
     return copy;
   }
 
-  apply({ files, erased, cursors, heard }: CatalogueWrites): void {
+  apply({ files, erased, cursors, heard, wholeSince }: CatalogueWrites): void {
     const changes = new DirectoryChanges();
     for (const listed of files) {
       const { last: _last, kept: _kept, replacing: _replacing, soleOperation, ...file } = listed;
@@ -135,6 +137,11 @@ export class MemoryCatalogueStore implements CatalogueStore {
     this.#followDirectories(changes);
     for (const { diskId, sequence } of cursors ?? []) this.#cursors.set(diskId, sequence);
     for (const [diskId, said] of heard ?? []) this.#heard.set(diskId, said);
+    for (const [top, atMs] of wholeSince ?? []) this.#wholeSince.set(top, atMs);
+  }
+
+  wholeSince(): ReadonlyMap<string, number> {
+    return this.#wholeSince;
   }
 
   #followDirectories(changes: DirectoryChanges): void {
@@ -237,6 +244,7 @@ export class MemoryCatalogueStore implements CatalogueStore {
     this.#steps.clear();
     this.#cursors.clear();
     this.#changedAtUs.clear();
+    this.#wholeSince.clear();
     this.#directories.clear();
     this.#log = { id: sha256(Buffer.from(this.#log.id)).slice(-16), sequence: 1, erased: 0 };
   }

@@ -26,7 +26,8 @@
  *   directory_times   marker TEXT PRIMARY KEY, changed INTEGER: when the directory's entries last changed (directory-times.ts)
  *   sole_operations   sequence INTEGER PRIMARY KEY, configuration, counter, node, written, operation: `soleOperation` of the file
  *                     with this sequence number. With that key, new rows are appended
- *   table_sums        checksums of `cursors`, `heard` and `log` (table-sums.ts). Those of files are in `kind` (catalogue-sums.ts)
+ *   whole_since       directory TEXT PRIMARY KEY, since INTEGER: since when its past is whole (whole-past.ts)
+ *   table_sums        checksums of the small tables (table-sums.ts). Those of files are in `kind` (catalogue-sums.ts)
  *
  * The counters of directories and partitions change in the same transaction as the files. So `du` and `status` are look-ups, and
  * a listing finds subdirectories without scanning them.
@@ -102,6 +103,7 @@ export const CATALOGUE_MIGRATIONS = [
   // A catalogue of format 6 may have any of these tables.
   `
   DROP INDEX IF EXISTS files_by_directory;
+  CREATE TABLE IF NOT EXISTS whole_since (directory TEXT PRIMARY KEY, since INTEGER NOT NULL) STRICT, WITHOUT ROWID;
   CREATE TABLE IF NOT EXISTS directory_times (marker TEXT PRIMARY KEY, changed INTEGER NOT NULL) STRICT, WITHOUT ROWID;
   CREATE TABLE IF NOT EXISTS sole_operations (
     sequence INTEGER PRIMARY KEY,
@@ -332,8 +334,10 @@ export function catalogueStatements(database: Database) {
     putHeard: database.prepare<[]>("INSERT OR REPLACE INTO heard VALUES (?, ?, ?)"),
     log: database.prepare<[id: string, sequence: number, erased: number]>("SELECT * FROM log"),
     putLog: database.prepare<[]>("INSERT OR REPLACE INTO log VALUES (?, ?, ?)"),
-    clear: ["files", "directories", "directory_times", "sole_operations", "totals", "cursors", "log"].map((table) =>
-      database.prepare<[]>(`DELETE FROM ${table}`),
+    wholeSince: database.prepare<[directory: string, since: number]>("SELECT * FROM whole_since"),
+    putWholeSince: database.prepare<[]>("INSERT OR REPLACE INTO whole_since VALUES (?, ?)"),
+    clear: ["files", "whole_since", "directories", "directory_times", "sole_operations", "totals", "cursors", "log"].map(
+      (table) => database.prepare<[]>(`DELETE FROM ${table}`),
     ),
   };
 }

@@ -76,6 +76,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
   readonly #totals: Map<number, CatalogueTotals>;
   readonly #deleted = new DeletedTotals();
   readonly #cursors: Map<string, number>;
+  readonly #wholeSince: Map<string, number>;
   readonly allHeard = new Map<string, HeardCommits>();
   readonly #sums: TableSums;
   #check: CatalogueCheck | undefined;
@@ -110,11 +111,12 @@ export class SqliteCatalogueStore implements CatalogueStore {
       // Without this, SQLite takes the zeroed part of a page for rows.
       this.#database.prepare("PRAGMA cell_size_check = ON").run();
       this.#sums = new TableSums(this.#database);
-      for (const table of ["cursors", "heard", "log"]) this.#sums.verify(table);
+      for (const table of ["cursors", "heard", "log", "whole_since"]) this.#sums.verify(table);
       this.#sql = this.#database.reading(() => catalogueStatements(this.#database));
       this.#totals = this.#database.reading(() => this.#readTotals());
       this.#cursors = this.#database.reading(() => this.#readCursors());
       this.#log = this.#database.reading(() => this.#readLog());
+      this.#wholeSince = new Map(this.#database.reading(() => this.#sql.wholeSince.rows()));
       for (const [disk, run, commits] of this.#database.reading(() => this.#sql.heard.rows()))
         this.allHeard.set(disk, { run, commits: storedCount(commits, "commit count", path) });
       this.wasChecked = this.#database.reading(() => this.#database.usedBytes() <= CHECKED_AT_OPEN_BYTES_MAX && this.#checkAll());
@@ -173,6 +175,8 @@ export class SqliteCatalogueStore implements CatalogueStore {
         }
         for (const { diskId, sequence } of writes.cursors ?? []) this.#sql.putCursor.run(diskId, sequence);
         for (const [diskId, { run, commits }] of writes.heard ?? []) this.#sql.putHeard.run(diskId, run, commits);
+        for (const [top, atMs] of writes.wholeSince ?? []) this.#sql.putWholeSince.run(top, atMs);
+        if (writes.wholeSince?.size) this.#sums.update("whole_since");
         if (writes.cursors?.length) this.#sums.update("cursors");
         if (writes.heard?.size) this.#sums.update("heard");
       }, logBytes);
@@ -186,6 +190,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
     for (const [partition, count] of counts.partitions) this.#totals.set(partition, sumOf(this.#totals.get(partition), count));
     for (const { diskId, sequence } of writes.cursors ?? []) this.#cursors.set(diskId, sequence);
     for (const [diskId, heard] of writes.heard ?? []) this.allHeard.set(diskId, heard);
+    for (const [top, atMs] of writes.wholeSince ?? []) this.#wholeSince.set(top, atMs);
     const isFirst = !this.#hasLeapt && log.sequence > this.#log.sequence;
     this.#log = log;
     if (!isFirst) return;
@@ -285,6 +290,10 @@ export class SqliteCatalogueStore implements CatalogueStore {
     return this.#cursors.get(diskId) ?? 0;
   }
 
+  wholeSince(): ReadonlyMap<string, number> {
+    return this.#wholeSince;
+  }
+
   clear(): void {
     this.#forgetPages();
     this.#database.transaction(() => {
@@ -295,6 +304,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
     this.#deleted.clear();
     this.#check = undefined;
     this.#cursors.clear();
+    this.#wholeSince.clear();
     this.#log = newLog();
     this.#database.syncNow(); // a rebuild must survive a crash, because its cause may not be detected again
   }

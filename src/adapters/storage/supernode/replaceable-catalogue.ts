@@ -113,6 +113,10 @@ export class ReplaceableCatalogue implements CatalogueStore {
     return this.#use((store) => store.changedAtUs(marker));
   }
 
+  wholeSince(): ReadonlyMap<string, number> {
+    return this.#store.wholeSince();
+  }
+
   usage(prefix: Path): CatalogueUsage {
     return this.#use((store) => store.usage(prefix));
   }

@@ -4330,7 +4330,7 @@ function writeRevisionsReply(w: DirectWriter, m: Message): void {
   if (m.complete != null) w.uint32(40).bool(m.complete);
 }
 function readUsageRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { prefix: "", reclaimable: false, versionedSinceMs: 0, forQuota: false };
+  const m: Message = { prefix: "", reclaimable: false, versionedSinceMs: 0, forQuota: false, past: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -4338,6 +4338,7 @@ function readUsageRequest(r: StrictReader, outer: number): Message {
       case 240: m.reclaimable = r.bool(); break;
       case 248: m.versionedSinceMs = r.uint64(); break;
       case 320: m.forQuota = r.bool(); break;
+      case 328: m.past = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -4349,9 +4350,10 @@ function writeUsageRequest(w: DirectWriter, m: Message): void {
   if (m.reclaimable != null) w.uint32(240).bool(m.reclaimable);
   if (m.versionedSinceMs != null) w.uint32(248).uint64(m.versionedSinceMs);
   if (m.forQuota != null) w.uint32(320).bool(m.forQuota);
+  if (m.past != null) w.uint32(328).bool(m.past);
 }
 function readUsageReply(r: StrictReader, outer: number): Message {
-  const m: Message = { files: 0, sizeBytes: 0, storedBytes: 0, incomplete: "", reclaimable: [], earlierTrashBytes: 0, oldNames: null };
+  const m: Message = { files: 0, sizeBytes: 0, storedBytes: 0, incomplete: "", reclaimable: [], earlierTrashBytes: 0, oldNames: null, wholeSinceMs: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -4362,6 +4364,7 @@ function readUsageReply(r: StrictReader, outer: number): Message {
       case 242: m.reclaimable.push(readReclaimable(r, r.enter())); break;
       case 248: m.earlierTrashBytes = r.uint64(); break;
       case 258: m.oldNames = m.oldNames == null && !r.merges ? readOldNames(r, r.enter()) : r.merged(tag, m.oldNames, readOldNames); break;
+      case 264: m.wholeSinceMs = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -4376,6 +4379,7 @@ function writeUsageReply(w: DirectWriter, m: Message): void {
   if (m.reclaimable != null) for (const value of m.reclaimable) { w.uint32(242).fork(); writeReclaimable(w, value); w.ldelim(); }
   if (m.earlierTrashBytes != null) w.uint32(248).uint64(m.earlierTrashBytes);
   if (m.oldNames != null) { w.uint32(258).fork(); writeOldNames(w, m.oldNames); w.ldelim(); }
+  if (m.wholeSinceMs != null) w.uint32(264).uint64(m.wholeSinceMs);
 }
 function readOldNames(r: StrictReader, outer: number): Message {
   const m: Message = { files: 0, sizeBytes: 0, storedBytes: 0 };

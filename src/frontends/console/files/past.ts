@@ -14,7 +14,7 @@ import type { NameEntry, Version } from "../../../core/wire/generated/messages.t
 import { requireComplete } from "../../buckets/buckets.ts";
 import { ObjectWrite, refuseIfCopy, WRITE_RULES } from "../../buckets/object-writes.ts";
 import { storedId } from "../../buckets/versions.ts";
-import { coverageOf, refuseAmbiguous } from "../../past/coverage.ts";
+import { isInWindow, lossIn, refuseAmbiguous } from "../../past/coverage.ts";
 import { losesPublicAcl, reverse } from "../../past/old-version.ts";
 import { requireRestorable } from "../../past/restorable.ts";
 import { RollbackPlan } from "../../past/rollback-plan.ts";
@@ -68,8 +68,8 @@ async function maySee({ rights, doubts }: PastRequest, path: string): Promise<bo
 
 /** Call this after reading, because the window can shrink meanwhile. */
 async function doubtsAbout(request: PastRequest, folder: string): Promise<string> {
-  const { doubt } = await coverageOf(request, markerOf(folder), request.atMs, await request.client.clocks());
-  return [doubt, ...request.doubts].filter(Boolean).join("; ");
+  const loss = await lossIn(request, folder, request.atMs, await request.client.clocks());
+  return [loss?.details.why, ...request.doubts].filter(Boolean).join("; ");
 }
 
 /** A page of the entries that a folder had. Its cursor is a name that it shows, so it reveals no hidden one. */
@@ -106,7 +106,7 @@ async function pastEntry(request: PastRequest, { name, group, deleted, writtenAt
 }
 
 async function visibleEntry(request: PastRequest, { path, past, changed, isDropped }: PastFile): Promise<Entry | undefined> {
-  if (isDropped && (await coverageOf(request, path, request.atMs, request.clocks)).doubt !== "")
+  if (isDropped && !(await isInWindow(request, path, request.atMs, request.clocks)))
     request.doubts.add("the versions that some files had then are no longer kept");
   if (past === undefined || (changed !== undefined && !(await maySee(request, path)))) return undefined;
   return shownEntry({ ...past, by: "" });
