@@ -19,7 +19,7 @@ import { CATALOGUE_BEHIND_MS, CHANGES_MAX, ERASED_KEPT_MAX } from "../../core/li
 import type { Runtime } from "../../core/ports.ts";
 import { compareBallots, formatBallot, isAbsent } from "../../core/register/ballot.ts";
 import { headAlone, NO_VERSION } from "../../core/register/head.ts";
-import type { CatalogueStore, CatalogueWrites, ErasedFile, HeardCommits, ListedFile } from "../../core/supernode-ports.ts";
+import type { CatalogueStore, CatalogueWrites, HeardCommits, ListedFile } from "../../core/supernode-ports.ts";
 import { headCodec } from "../../core/wire/codec.ts";
 import { type Ballot, type ChangeBatch, type ClusterMap, type Held, Kind } from "../../core/wire/generated/messages.ts";
 import { type HeadSummary, summarizeHead } from "../../core/wire/head-summary.ts";
@@ -159,14 +159,13 @@ export class Catalogue {
 
   /** Whether nothing is known of an erased file. It may have been written, deleted and erased while no log was read. */
   #isUnseen(path: Path, ballot: Ballot): boolean {
-    const recent = this.#recent.get(path);
-    if (isInternalName(path) || (recent !== undefined && compareBallots(ballot, recent) <= 0)) return false;
-    return this.unlessDamaged(() => this.#store.entry(path)) === undefined;
+    const known = this.#recent.get(path);
+    const isNew = known === undefined || compareBallots(known, ballot) < 0;
+    return isNew && this.unlessDamaged(() => this.#store.entry(path)) === undefined;
   }
 
   /** `newest`: what this transaction lists of the file. It may already be that of a new file with the same name. */
-  #noteErased({ path, ballot }: ErasedFile, newest: ListedFile | undefined): void {
-    if (isInternalName(path)) return;
+  #noteErased(path: Path, ballot: Ballot, newest: ListedFile | undefined): void {
     const last = [newest, this.#store.entry(path)].find((file) => file && compareBallots(file.ballot, ballot) <= 0);
     if (last !== undefined) this.past.noteErased(path, last.tombstone ? last.writtenAtMs : undefined);
   }
@@ -272,8 +271,10 @@ export class Catalogue {
         ...listed.filter((file) => file.version === 0),
         ...[...this.#erased].map(([path, ballot]) => ({ path, ballot, wasDeleted: true })),
       ];
-      const newest = new Map(erased.length === 0 ? [] : files.map((file) => [file.path, file]));
-      for (const one of erased) this.#noteErased(one, newest.get(one.path));
+      const newest = new Map(this.#erased.size === 0 ? [] : files.map((file) => [file.path, file]));
+      for (const [path, ballot] of this.#erased) this.#noteErased(path, ballot, newest.get(path));
+      // A file whose last version was discarded leaves no entry either.
+      for (const { path, version, last } of listed) if (version === 0 && last) this.past.noteErased(path);
       const atMs = Math.round(this.#runtime.clock.wallMs());
       this.#apply({ files, erased: erased.map((one) => ({ ...one, atMs })) });
       this.revisions.note([...files, ...erased]);

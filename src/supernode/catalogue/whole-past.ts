@@ -5,7 +5,7 @@
  */
 import type { Path } from "../../core/base/ids.ts";
 import { ROOT } from "../../core/base/path.ts";
-import { markerOf } from "../../core/base/register-name.ts";
+import { isInternalName, markerOf } from "../../core/base/register-name.ts";
 import type { Clock } from "../../core/ports.ts";
 import type { CatalogueStore } from "../../core/supernode-ports.ts";
 
@@ -32,7 +32,7 @@ export class WholePast {
 
   noteErased(name: Path, deletedAtMs: number = Math.ceil(this.#clock.wallMs())): void {
     const top = topOf(name);
-    if (deletedAtMs > this.#timeOf(top)) this.unstored.set(top, deletedAtMs);
+    if (!isInternalName(name) && deletedAtMs > this.#timeOf(top)) this.unstored.set(top, deletedAtMs);
   }
 
   /** No file below this directory that existed at the returned time, or later, has been erased. */

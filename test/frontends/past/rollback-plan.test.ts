@@ -76,7 +76,7 @@ test("once a file of that time has been purged, the past is not whole, and new f
 });
 
 test.each([
-  ["its only version is discarded, and its name purged", (path: string) => erase(path).then(() => store.client.purge(path, { trash: true }))],
+  ["its only version is discarded", erase],
   [
     "its name is used again at once",
     async (path: string) => {
