@@ -17,7 +17,7 @@ export function formatCompleteness({ state, completeAtMs, ageMs, unreadable }: M
 }
 
 export function mirrorFindings({ mirrors = [] }: Observations): readonly DoctorFinding[] {
-  return mirrors.flatMap((mirror) => findingOf(mirror) ?? []).concat(mirrors.flatMap(withoutKeep));
+  return mirrors.flatMap((mirror) => mirrorTrouble(mirror) ?? []).concat(mirrors.flatMap(withoutKeep));
 }
 
 /** What an operator can do about a copy that has no free space. */
@@ -36,7 +36,8 @@ function withoutKeep({ bucket, source, state, keepMs, hasVersions }: MirrorStatu
   return [finding("mirror-without-keep", "note", what, { fix: [fix] })];
 }
 
-function findingOf(mirror: MirrorStatus): DoctorFinding | undefined {
+/** Returns undefined if the mirror runs, and copies everything in time. */
+export function mirrorTrouble(mirror: MirrorStatus): DoctorFinding | undefined {
   const { bucket, source, state, problem, failedCount, failed, ageMs, ageMsMax } = mirror;
   const warning = (kind: string, what: string, rest: Parameters<typeof finding>[3] = {}) =>
     finding(kind, "warning", `the mirror of the bucket ${bucket} ${what}. The copy is ${formatCompleteness(mirror)}`, rest);

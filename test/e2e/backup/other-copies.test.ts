@@ -96,7 +96,10 @@ test.if(LONG)("a restore from a mirror keeps versioning suspended, and knows whi
     [office, home, "restored"],
   ]) {
     const running = site.qdfs("mirror", `${source.endpoint}/logs`, bucket);
-    await until(async () => (await site.qdfs("mirror", "status")).includes("complete as of"), "the copy is complete");
+    await until(
+      async () => (await site.qdfs("mirror", "status").catch(() => "")).includes("complete as of"),
+      "the copy is complete",
+    );
     expect(await setting(site, bucket, "versioning")).toContain("Enabled");
     expect(await site.qdfs("mirror", "end", bucket)).toMatch(/did not copy users.*disabled here: "was Enabled"\. /s);
     await running;

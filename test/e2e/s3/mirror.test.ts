@@ -196,8 +196,8 @@ test.if(LONG)(
     const ready = await server.ready;
     const at = { env: { ...env, QDFS_SUPERNODE: ready.supernode } };
     const { cluster } = source;
-    const isIn = (state: string) => async () =>
-      (await cluster.rows(["mirror", "status"], at)).some((row) => row.state === state && row.completeAt !== null);
+    const statuses = async () => Bun.JSONL.parse((await cluster.run(["mirror", "status", "--json"], at)).stdout.toString());
+    const isIn = (state: string) => async () => (await statuses()).some((row) => row.state === state && row.completeAt !== null);
     await until(isIn("running"), "the copy is complete");
     for (const command of ["status", "doctor"])
       expect((await cluster.ok([command], at)).stdout.toString()).toContain("complete as of");
@@ -212,6 +212,7 @@ test.if(LONG)(
     server.child.kill("SIGSTOP");
     await cluster.ok(["rm", "-r", "/photos/"]).finally(() => server.child.kill("SIGCONT"));
     await until(isIn("stopped"), "the mirror has stopped");
+    expect((await cluster.run(["mirror", "status", "--json"], at)).exit).toBe(11);
     const doctor = await cluster.run(["doctor"], at);
     expect([doctor.exit, doctor.stdout.toString()]).toEqual([11, expect.stringContaining("qdfs mirror accept photos")]);
     expect((await cluster.run(["mirror", "verify", "photos"], at)).exit).toBe(11);
@@ -219,7 +220,7 @@ test.if(LONG)(
     await cluster.ok(["mirror", "end", "photos"], at);
     await write();
     expect(await textOf(cluster, "/photos/1", at)).toBe("new");
-    expect((await cluster.rows(["mirror", "status"], at)).filter(({ state }) => state !== "cannot begin")).toEqual([]);
+    expect((await statuses()).filter(({ state }) => state !== "cannot begin")).toEqual([]);
     server.child.kill("SIGTERM");
     expect(await server.exited).toBe(0);
   },

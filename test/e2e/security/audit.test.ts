@@ -56,4 +56,11 @@ test.if(LONG)("the audit log shows who did what, and names the servers whose log
   expect(lines).toContain(`${put?.server}: lines were changed, added, removed or moved: `);
   expect(lines).toMatch(new RegExp(`^${cut}: (the end is|\\d+ batches are) missing`, "m"));
   expect(lines.match(/as they were written/g)).toHaveLength(3);
+
+  await cluster.nodes[0].stop();
+  const partial = await fails(cluster, Exit.UNAVAILABLE, ["audit"]);
+  expect([partial.stdout.length > 0, partial.stderr]).toEqual([
+    true,
+    expect.stringContaining("the audit log of dn-1 is missing"),
+  ]);
 });

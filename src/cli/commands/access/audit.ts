@@ -1,8 +1,8 @@
 import { Command, Option } from "clipanion";
+import type { OnMissing } from "../../../client/admin/audit.ts";
 import { Anchors } from "../../../core/access/audit-chain.ts";
 import { type AuditEntry, isAbout, isBy } from "../../../core/access/audit-entry.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
-import { worseOf } from "../../../core/base/failure.ts";
 import { parseDirectoryPath, typedName } from "../../../core/base/path.ts";
 import { oneLine } from "../../../core/base/text.ts";
 import { formatMany, formatTime } from "../../../core/base/units.ts";
@@ -20,7 +20,8 @@ class AuditShowCommand extends ClientCommand {
   static override paths = [["audit", "show"]];
   static override usage = Command.Usage({
     details: `
-      Shows who did what, from which address, and with which outcome.
+      Shows who did what, from which address, and with which outcome. If a server does not answer, the command shows the logs
+      of the others, and exits with 5.
 
       Each change has its own line. Denied requests and reads are aggregated for a second: identical requests share a line. If a
       second has more than 20 different denials, the rest are only counted. qdfs commands do not ask a server for directories
@@ -52,9 +53,7 @@ class AuditShowCommand extends ClientCommand {
     checkMoment(this.since, "--since");
     await this.withClient(async (client) => {
       const sinceMs = Math.max(0, parseMoment(this.since ?? SINCE_DEFAULT, "--since", await client.freshTimeMs()));
-      const entries = client.audit(sinceMs, (server, { message }) =>
-        output.warning(`the audit log of ${server} is missing: ${message}`, { server, message }),
-      );
+      const entries = client.audit(sinceMs, missingLog(output));
       let count = 0;
       for await (const entry of entries) {
         count += 1;
@@ -92,23 +91,16 @@ class AuditVerifyCommand extends ClientCommand {
   override async run(output: Output): Promise<Exit> {
     const anchors = this.anchors === undefined ? new Anchors() : await readAnchors(this.anchors);
     return await this.withClient(async (client) => {
-      let worst: QdfsError | undefined;
-      let isSound = true;
-      const missing = (server: string, error: QdfsError): void => {
-        output.warning(`${server} was not checked: ${error.message}`, { server, message: error.message });
-        worst = worseOf(worst, error);
-      };
-      for await (const log of client.checkAudit(anchors, missing)) {
+      for await (const log of client.checkAudit(anchors, missingLog(output))) {
         const { server, lines, since, removedAt, flaws } = log;
-        isSound &&= flaws.length === 0;
+        if (flaws.length > 0) output.failLater(new QdfsError("VIOLATION", `the audit log of ${server} is not as it was written`));
         const shortened =
           removedAt === "" ? "" : `. Older ones were removed at ${formatTime(Date.parse(removedAt))} (--audit-size)`;
         const whole = `${formatMany(lines, "line")} since ${formatTime(Date.parse(since))}, as they were written`;
         const sound = `${server}: ${whole}${shortened}`;
         output.row(log, flaws.length === 0 ? sound : flaws.map((problem) => `${server}: ${problem}`).join("\n"));
       }
-      if (isSound && worst !== undefined) throw worst;
-      return isSound ? Exit.DONE : Exit.VIOLATION;
+      return Exit.DONE;
     });
   }
 }
@@ -129,6 +121,11 @@ export const AUDIT_COMMANDS: CommandGroup = {
   ],
   byDefault: "audit show",
 };
+
+function missingLog(output: Output): OnMissing {
+  return (server, { code, message }) =>
+    output.failLater(new QdfsError(code, `the audit log of ${server} is missing: ${message}`, { server }));
+}
 
 function formatAuditEntry(entry: AuditEntry): string {
   const { time, who, from, what, path, source, version, outcome, times, accessKey, reason } = entry;

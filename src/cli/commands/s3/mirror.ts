@@ -4,8 +4,7 @@ import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { oneLine } from "../../../core/base/text.ts";
 import { formatCount, formatMany, isoTime } from "../../../core/base/units.ts";
-import type { MirrorStatus } from "../../../core/cluster/health/mirror-status.ts";
-import { formatCompleteness } from "../../../core/doctor/mirrors.ts";
+import { formatCompleteness, mirrorTrouble } from "../../../core/doctor/mirrors.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { formatMirror, mirrorRow } from "../../../core/views/mirrors.ts";
 import { isBucketName } from "../../../frontends/buckets/bucket-name.ts";
@@ -123,8 +122,8 @@ class MirrorStatusCommand extends ClientCommand {
     details: `
       Shows up to which time each copy is complete: every write that the source acknowledged before that time has been copied,
       unless a later write has replaced it. The command also shows the objects that cannot be copied. The time does not advance
-      while there are such objects. The exit code is then 11, as it is for a mirror that has stopped or cannot begin. With
-      --json, the rows tell the state, and the exit code is 0.
+      while there are such objects. The exit code is 11 if a mirror does not run, has failed objects, is behind, or may not read
+      everything at its source.
     `,
     examples: [
       ["All mirrors of this cluster", "$0 mirror status"],
@@ -143,7 +142,11 @@ class MirrorStatusCommand extends ClientCommand {
       if (found.length === 0) output.notice("no mirror copies into this cluster");
       for (const status of found) output.row(mirrorRow(status), formatMirror(status, client.map.policy.keepVersions));
       if (found.length > 0 && !output.options.json) output.notice(`a mirror does not copy ${COPY_LACKS}`);
-      return found.some(isFailing) && !output.options.json ? Exit.VIOLATION : Exit.DONE;
+      for (const status of found) {
+        const trouble = status.state === "ended" ? undefined : mirrorTrouble(status);
+        if (trouble !== undefined) output.failLater(new QdfsError("VIOLATION", trouble.what, { bucket: status.bucket }));
+      }
+      return Exit.DONE;
     });
   }
 }
@@ -156,7 +159,7 @@ class MirrorVerifyCommand extends ClientCommand {
       credentials as the mirror. Versions that only the copy has, and locks that are stronger there, do not count as
       differences. An object that differs is compared again after three seconds, because its change may have been on its way.
 
-      The exit code is 11 if something differs. Tags and locks that the key may not read are reported as not compared.
+      The exit code is 11 if something differs, and 12 if the key may not read tags or locks, so that they were not compared.
     `,
     examples: [
       ["Compare everything now", "$0 mirror verify photos"],
@@ -192,12 +195,14 @@ class MirrorVerifyCommand extends ClientCommand {
         { event: "done", bucket, ...counts },
         `${formatMany(compared, "object")} compared, ${formatCount(different)} different${except}`,
       );
+      if (unreadable.length > 0)
+        output.failLater(new QdfsError("INCOMPLETE", `not compared, because the key may not read it: ${unreadable.join(", ")}`));
       if (different === 0) return Exit.DONE;
       if (this.repair) {
         await mirrors.repair(bucket, author());
         output.notice("the mirror was asked for a full pass");
       } else output.notice(`to have the mirror copy what differs: ${shellCommand`qdfs mirror verify --repair ${bucket}`}`);
-      return Exit.VIOLATION;
+      throw new QdfsError("VIOLATION", `the copy of ${bucket} differs from its source in ${formatMany(different, "object")}`);
     });
   }
 }
@@ -314,10 +319,6 @@ export const MIRROR_COMMANDS: CommandGroup = {
   forUrl: "mirror run",
   forPath: "to copy a directory, use `qdfs sync`",
 };
-
-function isFailing({ state, failedCount }: MirrorStatus): boolean {
-  return state === "stopped" || state === "cannot begin" || (state !== "ended" && failedCount > 0);
-}
 
 /** @throws QdfsError BAD_USAGE */
 function parseBucket(typed: string): string {
