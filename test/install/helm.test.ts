@@ -2,10 +2,12 @@
  * Follows docs/operations/kubernetes.md with one release, so each test goes on from the one before. Needs root on Debian, on x64.
  * QDFS_RELEASE=DIR takes the image of an existing release instead of building one.
  */
+
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync, mkdtempSync, realpathSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { Exit } from "../../src/core/base/errors.ts";
 import { VERSION } from "../../src/core/base/version.ts";
 import { ROOT } from "../../src/tools/repository.ts";
 import { LONG } from "../support/long.ts";
@@ -147,6 +149,8 @@ describe.if(LONG)("the Helm chart", () => {
     test("backs up to a bucket with the keys of the given Secret", async () => {
       const objects = await render("backup.to=s3://far/store,backup.existingSecret=mine,backup.keep=90d");
       const [{ args, env }] = objects.find((one) => one?.kind === "CronJob").spec.jobTemplate.spec.template.spec.containers;
+      const { rules } = objects.find((one) => one?.kind === "CronJob").spec.jobTemplate.spec.podFailurePolicy;
+      expect(rules).toMatchObject([{ action: "FailJob", onExitCodes: { values: [Exit.NOT_ONE_MOMENT] } }]);
       expect(args).toContainValues(["--to=s3://far/store", "--keep=90d"]);
       expect(env).toContainEqual({ name: "QDFS_BACKUP_CRON", value: "0 3 * * *" });
       expect(env.find(({ name }) => name === "AWS_SECRET_ACCESS_KEY").valueFrom.secretKeyRef.name).toBe("mine");

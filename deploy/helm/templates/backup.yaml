@@ -22,6 +22,10 @@ spec:
     spec:
       # These retries outlast the 30 minutes for which the lock of a killed pod stays in the target.
       backoffLimit: 10
+      # Exit code 13: the generation is saved, but not as of one moment. Another run would end in the same way.
+      podFailurePolicy:
+        rules:
+          - { action: FailJob, onExitCodes: { containerName: backup, operator: In, values: [13] } }
       template:
         metadata:
           labels: {{- include "qdfs.labels" $own | nindent 12 }}

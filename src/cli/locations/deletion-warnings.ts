@@ -13,11 +13,10 @@ import { bucketName } from "../../core/base/register-name.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { oneLine } from "../../core/base/text.ts";
 import { isoTime } from "../../core/base/units.ts";
-import { isKeeping } from "../../core/cluster/retention/mirror-keep.ts";
 import { FILES_IN_FLIGHT } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { Buckets } from "../../frontends/buckets/buckets.ts";
-import { statusOf } from "../../frontends/buckets/versions.ts";
+import { keepsDeleted } from "../../frontends/buckets/keeping.ts";
 import { ambiguityOf } from "../../frontends/past/coverage.ts";
 import { isDirectory } from "../../host/sync/existence.ts";
 import type { Output } from "../output/output.ts";
@@ -112,11 +111,7 @@ function mayReadSettings({ grant }: Client, name: string): boolean {
 
 async function checkTrash(client: Client): Promise<TrashCheck> {
   const buckets = new Buckets(client, await quietRuntime());
-  const hasTrash = async (name: string): Promise<boolean> => {
-    const { hasNoTrash, versioned = [], keep } = (await buckets.readSettings(name)) ?? {};
-    if (statusOf(versioned) === "Enabled" || isKeeping(keep, client.timeMs())) return true;
-    return !hasNoTrash && client.map.policy.keepVersions > 0;
-  };
+  const hasTrash = async (name: string): Promise<boolean> => keepsDeleted(client, await buckets.readSettings(name));
   const names: string[] = [];
   let keepsTopFile = false;
   for await (const { path, directory } of client.list(ROOT)) {

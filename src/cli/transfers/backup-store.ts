@@ -35,7 +35,7 @@ export interface BackupRequest extends RetentionRequest, Pick<BackupRun, "target
   readonly inits: boolean;
 }
 
-/** @throws QdfsError VIOLATION if the new generation is incomplete */
+/** @throws QdfsError VIOLATION if the new generation is incomplete; NOT_ONE_MOMENT */
 export async function backUpStore(client: Client, output: Output, asked: BackupRequest): Promise<Exit> {
   const isScheduled = Boolean(process.env.QDFS_BACKUP_HEARTBEAT);
   const onProgress = startWatchdog(output, isScheduled);
@@ -76,6 +76,7 @@ export async function backUpStore(client: Client, output: Output, asked: BackupR
   // A schedule would only repeat the run. `qdfs doctor` reports what is held back.
   if (saved.needsYes && !isScheduled && cron === undefined)
     output.failLater(new QdfsError("WRONG_STATE", "the generation was saved, but the shorter period needs --yes"));
+  if (saved.missedMoment.length > 0) output.failLater(notOneMoment(saved));
   if (problem === undefined) return Exit.DONE;
   throw new QdfsError("VIOLATION", problem, { hint: "everything else was saved, and no generation was deleted" });
 }
@@ -142,6 +143,13 @@ async function save(
   }
 }
 
+function notOneMoment({ generation, missedMoment }: SavedBackup): QdfsError {
+  const [first, ...others] = missedMoment;
+  const more = others.length === 0 ? "" : ` and ${formatCount(others.length)} more`;
+  const message = `generation ${numberOf(generation.name)} is saved, but not as of one moment in ${first}${more}`;
+  return new QdfsError("NOT_ONE_MOMENT", message, { paths: missedMoment, hint: "`qdfs backup --list` says what prevents that" });
+}
+
 function describePin({ generation, why }: Pin): string {
   return oneLine(`generation ${numberOf(generation)} is pinned, because ${why}`);
 }
@@ -155,7 +163,7 @@ function adviseOnPin({ generation, why }: Pin): string {
     : `If that was intended, ${release}, or with --accept to release all pins`;
 }
 
-function printResult(output: Output, { generation, ...counts }: SavedBackup): void {
+function printResult(output: Output, { generation, missedMoment: _, ...counts }: SavedBackup): void {
   const { name, files, sizeBytes, startedAtMs, finishedAtMs } = generation;
   for (const pin of generation.pins) warn(output, `${describePin(pin)}. ${adviseOnPin(pin)}`);
   if (counts.heldBack) warn(output, counts.heldBack);

@@ -1,5 +1,6 @@
 /** Runs `qdfs backup` as a child process, so that a hung target or a crash cannot harm the server. */
 
+import { Exit } from "../../core/base/errors.ts";
 import { Child } from "../supervisor/child.ts";
 import { programArguments } from "../supervisor/own-program.ts";
 import { runningExecutable } from "../supervisor/running-executable.ts";
@@ -50,6 +51,7 @@ export async function runBackupProcess(options: BackupProcess): Promise<string |
   clearTimeout(watchdog);
   signal.removeEventListener("abort", stop);
   child.kill("SIGKILL");
-  if (child.exitCode === 0) return undefined;
+  // A generation that is not one moment counts, and another run of a busy store would end in the same way.
+  if (child.exitCode === Exit.DONE || child.exitCode === Exit.NOT_ONE_MOMENT) return undefined;
   return hasStalled ? STALLED : (failure ?? `the backup process ended with ${cause}`);
 }

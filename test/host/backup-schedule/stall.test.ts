@@ -13,6 +13,10 @@ test("a process without heartbeats is stopped", async () => {
   expect(await run("exec sleep 600", 20)).toBe(STALLED);
 });
 
+test("a backup that is saved, but not as of one moment, is not a failure that the schedule repeats", async () => {
+  expect(await Promise.all([run("exit 13", 60_000), run("exit 11", 60_000)])).toEqual([undefined, expect.any(String)]);
+});
+
 test.if(LONG)("a frozen process is killed, and a slow one may take longer than the limit", async () => {
   const slow = "for i in $(seq 30); do echo; sleep 0.2; done";
   expect(await Promise.all([run("kill -STOP $$", 1_000), run(slow, 4_000)])).toEqual([STALLED, undefined]);

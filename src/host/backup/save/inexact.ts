@@ -1,4 +1,5 @@
 /** Says which setting would have let a run save a bucket as it was at one moment. */
+
 import type { Client } from "../../../client/client.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { oneLine } from "../../../core/base/text.ts";
@@ -6,6 +7,7 @@ import type { BackupFinding } from "../../../core/cluster/health/backup-status.t
 import type { Runtime } from "../../../core/ports.ts";
 import { bucketOf } from "../../../frontends/buckets/bucket-name.ts";
 import { Buckets } from "../../../frontends/buckets/buckets.ts";
+import { keepsDeleted } from "../../../frontends/buckets/keeping.ts";
 import { type InexactDirectory, notesOf } from "../format/notes.ts";
 import type { Generation } from "../format/records.ts";
 import type { Cause, Snapshot } from "./snapshot.ts";
@@ -34,6 +36,21 @@ export async function describeInexact(client: Client, runtime: Runtime, { inexac
   for (const [directory, cause] of inexact)
     described.push({ path: directory.slice(0, -1) || "/", advice: await adviceFor(buckets, directory, cause) });
   return described.sort((a, b) => (a.path < b.path ? -1 : 1));
+}
+
+/**
+ * The directories whose owners expect them to be saved as of one moment, but which are not. Whoever turns the trash off has given
+ * that up. A directory into which files were moved shares the cause of the one from which they came.
+ */
+export async function missedMoment(client: Client, runtime: Runtime, { inexact }: Snapshot): Promise<string[]> {
+  const buckets = new Buckets(client, runtime);
+  const missed: string[] = [];
+  for (const [directory, cause] of inexact) {
+    const bucket = bucketOf(`${directory}file`);
+    const settings = bucket === undefined ? undefined : await buckets.readSettings(bucket);
+    if (cause !== "moved" && keepsDeleted(client, settings)) missed.push(directory.slice(0, -1) || "/");
+  }
+  return missed.sort();
 }
 
 async function adviceFor(buckets: Buckets, directory: string, cause: Cause): Promise<string> {

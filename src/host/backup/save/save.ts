@@ -23,7 +23,7 @@ import type { SavedSettings } from "../settings/saved-settings.ts";
 import { EarlierLines, interruptedLists } from "./earlier-lines.ts";
 import { isExcluded, readIncludedBytes } from "./exclusions.ts";
 import { type ExpiryResult, expire } from "./expire.ts";
-import { describeInexact, inexactFindings } from "./inexact.ts";
+import { describeInexact, inexactFindings, missedMoment } from "./inexact.ts";
 import { requirePlainAllowed } from "./init.ts";
 import { ListWriter } from "./list-writer.ts";
 import type { BackupLock } from "./lock.ts";
@@ -68,7 +68,12 @@ interface Written {
   readonly addedBytes: number;
 }
 
-export interface SavedBackup extends Written, ExpiryResult {
+interface Settled extends Written {
+  /** The top-level directories with a trash that are not saved as of one moment. */
+  readonly missedMoment: readonly string[];
+}
+
+export interface SavedBackup extends Settled, ExpiryResult {
   readonly backupId: string;
   /** A shorter period has not been applied. `heldBack` says why. */
   readonly needsYes?: boolean;
@@ -139,7 +144,7 @@ async function previousGeneration(options: SaveOptions, names: readonly string[]
  * Deny or object lock, so it is saved with its latest settings. If these have changed, or its new files are needed, another pass
  * follows. That pass continues from the lists of the last one, as after an interruption.
  */
-async function writeUntilSettled(options: Run, number: number, previous: Generation | undefined): Promise<Written> {
+async function writeUntilSettled(options: Run, number: number, previous: Generation | undefined): Promise<Settled> {
   const { client, runtime, warn } = options;
   const snapshot = await Snapshot.take(client, runtime, includedPages(options, listNames(client, runtime)));
   let { settings } = await readStoreSettings(client, runtime);
@@ -165,7 +170,7 @@ async function writeUntilSettled(options: Run, number: number, previous: Generat
       ...written.generation,
       settings: withNotes(settings, { inexact, excluded: [...options.policy.excluded] }),
     };
-    return { ...written, generation, addedBytes };
+    return { ...written, generation, addedBytes, missedMoment: await missedMoment(client, runtime, snapshot) };
   }
 }
 

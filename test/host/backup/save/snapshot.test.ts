@@ -15,6 +15,8 @@ async function siteWith(files: Record<string, string>, settings = {}) {
     for (const text of texts) await site.client.put(`/photos/${name}`, Buffer.from(text));
   };
   for (const [name, text] of Object.entries(files)) await site.until(write(name, text));
+  /** The directories for which the last run fails. */
+  const missed: string[] = [];
   /** Runs a backup, and makes the changes before or after it lists the files to save. */
   const saveDuring = async (change = async (): Promise<unknown> => undefined, when = "before") => {
     const stop = site.intercept("names", async (names, prefix, options) => {
@@ -25,13 +27,14 @@ async function siteWith(files: Record<string, string>, settings = {}) {
       if (when === "after") await change();
       return page;
     });
-    const { generation } = await site.save();
+    const { generation, missedMoment } = await site.save();
+    missed.splice(0, Infinity, ...missedMoment);
     expect(generation.problems).toEqual([]);
     const saved = Object.entries(await site.contents()).filter(([path]) => path !== "/photos/");
     const files = Object.fromEntries(saved.map(([path, texts]) => [path.replace("/photos/", ""), texts]));
     return { files, inexact: notesOf(generation).inexact };
   };
-  return { ...site, write, saveDuring, remove: (name: string) => site.client.remove(`/photos/${name}`) };
+  return { ...site, write, saveDuring, missed, remove: (name: string) => site.client.remove(`/photos/${name}`) };
 }
 
 const advising = (text: string) => [{ path: "/photos", advice: expect.stringContaining(text) }];
@@ -58,16 +61,18 @@ test("a file that outruns its old versions is saved as it is, and the advised --
   const { write, remove, saveDuring, ...site } = await siteWith({ hot: "0", cold: "0" });
   const change = () => Promise.all([write("hot", ..."1234"), remove("cold"), write("new", "0")]);
   expect(await saveDuring(change)).toEqual({ files: { hot: ["4"], cold: ["0"] }, inexact: advising("set photos --keep") });
+  expect(site.missed).toEqual(["/photos"]);
   await site.until(new Windows(site.client, site.runtime).setKeep("photos", 7 * DAY_MS, ""));
   expect(await saveDuring(() => write("hot", ..."abcdefghijklmnop"))).toEqual({ files: { hot: ["4"], new: ["0"] }, inexact: [] });
 });
 
 test.each(["before", "after"])("without a trash, a file that is renamed %s the listing has its new name", async (when) => {
-  const { write, saveDuring, client } = await siteWith({}, { hasNoTrash: true });
+  const { write, saveDuring, client, missed } = await siteWith({}, { hasNoTrash: true });
   expect(await saveDuring(() => write("z", "1"))).toEqual({ files: {}, inexact: [] });
   // The option is needed because a server keeps a version until it has read the bucket's settings.
   const rename = () => write("a", "1").then(() => client.remove("/photos/z", { trash: false }));
   expect(await saveDuring(rename, when)).toEqual({ files: { a: ["1"] }, inexact: advising("--trash on") });
+  expect(missed).toEqual([]);
 });
 
 test.each(["a", "z"])("a file that is purged without a trace is noticed, if %p is written then", async (name) => {
