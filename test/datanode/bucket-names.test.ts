@@ -1,5 +1,4 @@
 import { expect, test } from "bun:test";
-import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { bucketNames } from "../../src/client/admin/bucket-names.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { bucketName } from "../../src/core/base/register-name.ts";
@@ -28,9 +27,15 @@ test.each([
       return pageOfNames(source, after);
     },
   });
-  const holder = { map: { nodes: [{ grpc: "failing" }, { grpc: "working" }], policy: { w: 1 } } };
-  expect(await bucketNames({ holder, runtime: new FakeRuntime(), servers: { at: server } })).toEqual(names);
+  const nodes = ["failing", "working"].map((grpc, at) => ({ grpc, number: at + 1 }));
+  const askWith = (w: number) => {
+    const partitions = [{ number: 1, sets: [{ nodes: [1, 2], w, r: 3 - w }] }];
+    return bucketNames({ holder: { map: { nodes, partitions } }, servers: { at: server } });
+  };
+  expect(await askWith(2)).toEqual(names);
   expect(calls).toBe(pages);
+  // With W = 1, the settings of a bucket may be only on the DataNode that fails.
+  await expect(askWith(1)).rejects.toMatchObject({ code: "LISTING_INCOMPLETE" });
 });
 
 test("a caller gets only the names of existing buckets that its token covers", async () => {

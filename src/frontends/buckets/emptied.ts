@@ -32,6 +32,11 @@ export async function refuseIfBucketStays(client: Client, path: Path): Promise<v
   throw new QdfsError("NOT_ALLOWED", `the bucket ${bucket} stays with its settings until it is deleted by name`, details);
 }
 
+/** Call this after a marker was moved away. */
+export async function renewIfBucketStays(client: Client, path: Path): Promise<void> {
+  if (await staysWhenEmptied(client, path)) await client.makeDirectory(path.slice(0, -1));
+}
+
 /** Whether `refuseIfBucketStays` has thrown this error. A command that deletes a tree goes on then. */
 export function isBucketStaying(error: unknown): boolean {
   return error instanceof QdfsError && error.details.rule === RULE;

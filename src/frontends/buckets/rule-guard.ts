@@ -6,7 +6,7 @@
 import type { Client } from "../../client/client.ts";
 import type { Mutation, MutationDone, WriteGuard } from "../../client/files/mutate.ts";
 import type { RuleWarning } from "../../client/types.ts";
-import { QdfsError } from "../../core/base/errors.ts";
+import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { isMarker, markerOf } from "../../core/base/register-name.ts";
@@ -19,7 +19,7 @@ import type { Runtime } from "../../core/ports.ts";
 import type { Version } from "../../core/wire/generated/messages.ts";
 import { bucketOf } from "./bucket-name.ts";
 import { BucketSizes } from "./bucket-sizes.ts";
-import { isBucketMarker, refuseIfBucketStays } from "./emptied.ts";
+import { isBucketMarker, refuseIfBucketStays, renewIfBucketStays } from "./emptied.ts";
 import { KnownRules, mayBind } from "./known-rules.ts";
 import { bindingSettings, defaultRetention, fitsQuota, growthBytes, WRITE_RULES } from "./object-writes.ts";
 import { RecentValues } from "./recent.ts";
@@ -104,10 +104,14 @@ class RuleGuard implements WriteGuard {
     bypassed?: RuleWarning[],
   ): Promise<MutationDone> {
     const { path, change } = mutation;
-    // A move cannot be refused at its last step. Its bucket is still listed, though without a directory.
-    if (change.remove && !change.remove.moved && isBucketMarker(path) && !this.#purpose.copiesOriginals)
-      return refuseIfBucketStays(this.#client, path).then(() => this.#checked(mutation, send, bypassed));
-    return this.#checked(mutation, send, bypassed);
+    const checked = (): Promise<MutationDone> => this.#checked(mutation, send, bypassed);
+    if (!change.remove || !isBucketMarker(path) || this.#purpose.copiesOriginals) return checked();
+    if (!change.remove.moved) return refuseIfBucketStays(this.#client, path).then(checked);
+    // A move cannot be refused at its last step, so the bucket gets a new directory. If that fails, it is listed without one.
+    return checked().then(async (done) => {
+      await renewIfBucketStays(this.#client, path).catch(ignoreFailure);
+      return done;
+    });
   }
 
   #checked(

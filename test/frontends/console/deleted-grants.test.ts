@@ -2,6 +2,7 @@
 
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { newToken } from "../../../src/cli/locations/new-token.ts";
+import { withBucketRules } from "../../../src/frontends/buckets/rule-guard.ts";
 import { grantsIn } from "../../../src/frontends/iam/grants/statements.ts";
 import { S3Keys } from "../../../src/frontends/iam/keys/s3-keys.ts";
 import { UserAdministration } from "../../../src/frontends/iam/users/administration.ts";
@@ -68,6 +69,15 @@ test("a deletion that fails ends no grant, and a token that cannot end them dele
   expect(await grantedBuckets()).toEqual(["other", "other", "other"]);
   await served.buckets.create("unshared", "");
   expect((await bucketRm("unshared", token)).stderr).toContain("is deleted");
+});
+
+test("a bucket that is renamed gets a new directory, because its settings stay", async () => {
+  await served.buckets.create("renamed", "");
+  await served.s3.client.makeDirectory("/no-settings");
+  const client = withBucketRules(served.s3.client, served.runtime);
+  for (const name of ["renamed", "no-settings"]) await client.moveDirectory(`/${name}`, `/${name}-2`);
+  const markers = await Promise.all(["/renamed/", "/renamed-2/", "/no-settings/"].map((marker) => client.head(marker)));
+  expect(markers.map(Boolean)).toEqual([true, true, false]);
 });
 
 test("S3 lists a bucket whose settings have no directory, but only to keys that may see it", async () => {
