@@ -14,7 +14,7 @@ Guarantees
 * When a put returns, the file is on stable storage (fsync) at W DataNodes.
 * If fewer than R or W replicas of a file can be reached, an operation on it fails and says why.
 * If the outcome of an operation cannot be known, the error says so.
-* A listing shows every put that had returned before it began. If DataNodes cannot be reached, it says what may be missing.
+* A listing shows every put that had returned before it began. If too few DataNodes answer, it shows what is known, and fails.
 * No file is lost if the disks of all SuperNodes are lost.
 * You can choose eventual consistency or an earlier acknowledgement for each operation. The result names its guarantee.`;
 

@@ -14,6 +14,9 @@ function termOf(exit: number | "", code: string, text: string): Term {
 const EXPLANATION = `
 The list below shows each exit code of qdfs, and the errors that cause it. Several errors can share an exit code.
 
+Exit code 0 means that the whole job is done. A command that can do only a part of it does what is safe, says what is missing, and
+fails. If it fails in several ways, it prints each error, and exits with the code of the last and most serious one.
+
 With --json, a failing command ends with one line on stderr: {"error":{"code","message","retry","details"}}.
 The field "code" is a name from the list, and "retry" tells a script what to do:
 * never: repeating the command will not help until you have fixed the cause.
