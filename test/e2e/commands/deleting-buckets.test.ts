@@ -130,7 +130,10 @@ test("if mv mixes the files of all buckets, its undo restores the old names", as
 test("restore --delete warns only for the top directory, and its undo brings the newer files back", async () => {
   const rollBack = ["restore", "-r", "--at", "1h", "--delete", "--force"];
   // That time is before the store began, so its past is not known to be whole.
-  expect(await cluster.run([...rollBack, "-n", "/docs"])).toMatchObject({ exit: 12, stderr: expect.not.stringContaining("every file") });
+  expect(await cluster.run([...rollBack, "-n", "/docs"])).toMatchObject({
+    exit: 12,
+    stderr: expect.not.stringContaining("every file"),
+  });
   const { exit, stderr } = await cluster.run([...rollBack, "home:/"], ELSEWHERE);
   expect(exit).toBe(12);
   expect(await files()).toEqual([]);

@@ -118,7 +118,9 @@ describe.if(canMount)("a mount", () => {
     await using point = new MountPoint();
     const places = ["--log-file", join(cluster.dir, "past.log"), "--cache", join(cluster.dir, "past")];
     const command = ["mount", "/shared", point.path, "--background", "--local-locks", "-q", ...places];
-    expect((await fails(cluster, Exit.NOT_FOUND, [...command, "--at", "9d"])).stderr).toStartWith("files of that time may be missing");
+    expect((await fails(cluster, Exit.NOT_FOUND, [...command, "--at", "9d"])).stderr).toStartWith(
+      "files of that time may be missing",
+    );
     await cluster.ok(["put", "-", "/shared/purged"], { stdin: "lost" });
     const at = new Date().toISOString();
     for (const verb of ["rm", "purge"]) await cluster.ok([verb, "/shared/purged"]);
