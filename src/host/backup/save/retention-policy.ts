@@ -111,7 +111,7 @@ export class RetentionPolicy {
 
   /** Remembers the shorter periods that flags have named. If that needs --yes, it changes nothing, and returns the reason. */
   async shorten(newest: Generation): Promise<string | undefined> {
-    const { backup, lock, yes, warn } = this.#options;
+    const { backup, yes, warn } = this.#options;
     const [before, after] = [this.retention, this.#requested];
     if (before.keepMs === after.keepMs && before.keepMonthly === after.keepMonthly) return undefined;
     const expiring = async ({ keepMs, keepMonthly }: Periods): Promise<number> =>
@@ -125,9 +125,7 @@ export class RetentionPolicy {
       );
     if (before.keepMonthly !== after.keepMonthly)
       warn(`this run lowers the number of monthly generations from ${before.keepMonthly} to ${after.keepMonthly}`);
-    await lock.confirm();
-    await writeRetention(backup, { ...before, ...after });
-    this.retention = { ...before, ...after };
+    await this.#store({ ...before, ...after });
     if (after.keepMonthly === 0) await deleteExpiryGuard(backup);
     return undefined;
   }
@@ -168,17 +166,20 @@ export class RetentionPolicy {
 
   /** This must follow the commit of the pins, so that the run after an interrupted one finds the same reasons for them. */
   async finish(): Promise<void> {
-    const { backup, lock, warn } = this.#options;
+    const { warn } = this.#options;
     const onFailure = (error: unknown): undefined => {
       if (!isOperatingFailure(error)) throw error;
       warn(`the next run may not notice if the store goes back to a state before this one: ${messageOf(error)}`);
     };
     const counter = (await this.#counter.raise().catch(onFailure)) ?? this.retention.counter;
-    this.retention = { ...this.retention, counter, replacements: this.#replacements };
-    await lock
-      .confirm()
-      .then(() => writeRetention(backup, this.retention))
-      .catch(onFailure);
+    await this.#store({ ...this.retention, counter, replacements: this.#replacements }).catch(onFailure);
+  }
+
+  async #store(changed: Retention): Promise<void> {
+    const { backup, lock } = this.#options;
+    await lock.confirm();
+    await writeRetention(backup, changed);
+    this.retention = changed;
   }
 }
 

@@ -101,12 +101,11 @@ export async function saveStore(options: SaveOptions): Promise<SavedBackup> {
     let expired = NOTHING_EXPIRED;
     let needsYes: string | undefined;
     try {
-      if (written.generation.problemCount === 0) needsYes = await policy.shorten(written.generation);
-      if (written.generation.problemCount === 0)
-        expired = await expire(backup, lock, written.generation, {
-          keepMs: policy.retention.keepMs,
-          keepMonthly: policy.retention.keepMonthly,
-        });
+      if (written.generation.problemCount === 0) {
+        needsYes = await policy.shorten(written.generation);
+        const { keepMs, keepMonthly } = policy.retention;
+        expired = await expire(backup, lock, written.generation, { keepMs, keepMonthly });
+      }
     } catch (error) {
       if (!isOperatingFailure(error)) throw error;
       const advice = codeOf(error) === "CORRUPT" ? ". Delete that file to give up its generation" : "";
