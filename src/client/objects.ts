@@ -45,6 +45,8 @@ export interface ObjectPutOptions extends PutOptions, ImportedOptions {
   readonly ifAttributes?: string;
   /** `sizeHintBytes` is the content's real size, so the last chunk is stored while the stream still verifies its digests. */
   readonly isSizeExact?: boolean;
+  /** The file is usually replaced as a whole, as S3's objects are. With direct shards, it then gets large chunks. */
+  readonly isRarelyEdited?: boolean;
   /** Called after the last byte of the content, before the change is proposed. If it throws, nothing is changed. */
   readonly headers?: () => Readonly<Record<string, string>>;
   /** The id of the file that this version continues (`fileIdOf`). Default: it is a new file. */

@@ -366,12 +366,15 @@ export interface CachedFile {
   read(target: Uint8Array): boolean;
 }
 
-/** A chunk in the page cache, with the size and the checksum that its head gives. */
+/** A chunk, or some sections of a shard, in the page cache. */
 export interface CachedChunk {
   /** One copy, or the data shards in order. */
   readonly files: readonly CachedFile[];
+  /** Where the bytes begin in each file. */
+  readonly fileStart: number;
   readonly sizeBytes: number;
-  readonly checksum: string;
+  /** Compares all of the bytes with their checksums. */
+  isIntact(bytes: Uint8Array): boolean;
 }
 
 /** Verified bytes that the kernel holds in its page cache. Each can be taken once, in order. */
@@ -401,7 +404,7 @@ export interface ChunkRequest {
   /** The caller has another way to get the bytes, so a slow server gets no more time than a dead one. */
   readonly isOptional?: boolean;
   /** Bytes `start … end` (inclusive) of the chunk; undefined: all of it. */
-  readonly range?: { readonly start: number; readonly end: number };
+  readonly range?: { readonly start: number; readonly end: number } | undefined;
   readonly signal?: AbortSignal;
   /**
    * Returns a buffer of exactly this size, which may be written to until the call has ended. If the call for a whole chunk fails,

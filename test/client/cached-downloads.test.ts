@@ -42,7 +42,7 @@ function started(fault?: string, { shards = 1, pin = undefined } = {}) {
     return new Uint8Array(onCached ? 0 : PARTS[index]);
   };
   const limits = new TransferLimits(runtime);
-  const holder = { configurationOfChunk: async () => ({ number: 1, sets: [{ nodes: [1] }] }) };
+  const holder = { map: {}, configurationOfChunk: async () => ({ number: 1, sets: [{ nodes: [1] }] }) };
   const ports = { runtime, limits, holder, stores: { readOrder: (nodes) => nodes, readMs: () => 0, get } };
   const pieces = download(ports, "/f", VERSION, { range: { start: 1, end: 3 * MIB - 2 }, passing: true, pin });
   return { runtime, seen, pieces, memory: limits.downloads };

@@ -55,7 +55,7 @@ function served({ rangeBytesMax = Number.POSITIVE_INFINITY, damaged = 0, memoryB
     downloads: memory,
     wholeChunks: new WholeChunks(runtime.timers, MEMORY_BYTES),
   };
-  const holder = { configurationOfChunk: async () => ({ number: 1, sets: [{ nodes: [1, 2] }] }) };
+  const holder = { map: {}, configurationOfChunk: async () => ({ number: 1, sets: [{ nodes: [1, 2] }] }) };
   const ports = { runtime, stores, limits, holder, router: stores, peers: { call } };
   /** Takes the first piece. `finish` checks that it is still intact, and then the rest. */
   const begin = async (start = 0, end = BYTES.length - 1) => {

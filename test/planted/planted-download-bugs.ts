@@ -5,7 +5,7 @@ const CACHED_DOWNLOADS = "test/client/cached-downloads.test.ts";
 
 export const DOWNLOAD_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/adapters/storage/files/pinned-read.ts", "test/adapters/storage/pinned-read.test.ts", [
-    ["pinned pages are not verified (I10)", "0, sizeBytes)) === checksum", "0, sizeBytes)) !== String(checksum.length)"],
+    ["pinned pages are not verified (I10)", "cached.isIntact(new", "Boolean(new"],
     ["pinning waits for the disk", ".includes(0)", ".includes(2)"],
     ["a file is mapped while it can be truncated", "fcntl(file, F_SETLEASE, F_RDLCK) === 0", "F_SETLEASE > F_RDLCK"],
     ["the pipes of a damaged chunk stay open", "if (!isIntact) pinned.release();", ""],
@@ -13,8 +13,8 @@ export const DOWNLOAD_BUGS: readonly UnitTestBug[] = [
     ["the number of open files is unlimited", "> FILES_MAX", "> 2 * FILES_MAX"],
     ["a writer waits for a download's lease", "fcntl(file, F_SETLEASE, F_UNLCK)", "fcntl(file, F_SETLEASE, F_RDLCK)"],
     ["each gateway may take all pipes", "PIPES_MAX / gatewayCount", "PIPES_MAX"],
-    ["the bytes before a range can be evicted during its verification", "around.fill(file, 0, from) && ", ""],
-    ["the bytes behind a range can be evicted during its verification", " && around.fill(file, to, mappedBytes)", ""],
+    ["the bytes before a range can be evicted during its verification", "around.fill(file, fileStart, from) && ", ""],
+    ["the bytes behind a range can be evicted during its verification", " && around.fill(file, to, fileStart + mappedBytes)", ""],
   ]),
   ...disabledGuards("src/adapters/transport/send-pinned.ts", "test/adapters/transport/send-pinned.test.ts", [
     ["pinned bytes overtake those that the runtime has collected", "FLUSHING_BYTES = 32 * KIB", "FLUSHING_BYTES = KIB"],
@@ -36,6 +36,6 @@ export const DOWNLOAD_BUGS: readonly UnitTestBug[] = [
     ["a reclaimed download forgets what it has sent from pipes", "reclaim(): void {\n    this.#unpin();", "reclaim(): void {"],
   ]),
   ...disabledGuards("src/client/chunks/download.ts", CACHED_DOWNLOADS, [
-    ["bytes that are copied from the page cache are not verified (I10)", "isRead && checksumOf(bytes) === checksum", "isRead"],
+    ["bytes that are copied from the page cache are not verified (I10)", "isRead && cached.isIntact(bytes)", "isRead"],
   ]),
 ];

@@ -24,6 +24,13 @@ export const RANGE_BUGS: readonly PlantedBug[] = [
     recipe: "shard-ranges",
     seed: 57_000_000,
   },
+  {
+    name: "sections-not-verified",
+    wrong: "a reader does not check the sections of a shard against their checksums (P72, I10)",
+    edits: [{ file: READER, find: "=> matchSections(bytes, sections)", replace: "=> bytes.length > 0" }],
+    recipe: "large-chunks",
+    seed: 11_000_000,
+  },
 ];
 
 export const RANGE_UNIT_TEST_BUGS: readonly UnitTestBug[] = [

@@ -2,7 +2,6 @@
 import { closeSync, openSync, readdirSync, readlinkSync, readSync, statfsSync, writeFileSync, writeSync } from "node:fs";
 import { release, tmpdir } from "node:os";
 import { join } from "node:path";
-import { checksumOf } from "../../src/core/base/checksum.ts";
 import type { CachedChunk } from "../../src/core/ports.ts";
 
 const [EXT4, XFS, BTRFS] = [0xef53, 0x58465342, 0x9123683e];
@@ -21,7 +20,7 @@ export function cachedChunk(directory: string, bytes: Uint8Array, count = 1): Ca
     writeFileSync(path, bytes.subarray(place * fileBytes, (place + 1) * fileBytes), { flush: true });
     return { path, read: () => false };
   });
-  return { files, sizeBytes: bytes.length, checksum: checksumOf(bytes) };
+  return { files, fileStart: 0, sizeBytes: bytes.length, isIntact: (found) => Buffer.compare(found, bytes) === 0 };
 }
 
 /** Changes the file in place, so that its pages stay in the cache. */

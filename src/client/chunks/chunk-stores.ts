@@ -1,7 +1,7 @@
 /** Transfers chunks to and from DataNodes, and measures each node to decide which to read from first and which to avoid. */
 import { checksumOf, sha256 } from "../../core/base/checksum.ts";
 import { withTimeout } from "../../core/base/concurrency/timeout.ts";
-import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, ignoreFailure, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { fileOf } from "../../core/base/register-name.ts";
@@ -43,6 +43,8 @@ const LOCAL_ADVANTAGE = 2;
 const LOCAL_STALE_MS = 2_000;
 /** The replica that has loaded a chunk into this machine's page cache is remembered for this many chunks. */
 const CACHED_CHUNKS_MAX = 16_384;
+
+type ShardRequest = Pick<ChunkRequest, "range" | "allocate" | "onCached">;
 
 interface Measured {
   inFlight: number;
@@ -257,6 +259,20 @@ export class ChunkStores {
     return this.#fetch("fetch range", node, name, { range, allocate });
   }
 
+  /** Reads a shard or a range of it, without verifying it. Undefined if that fails or is late; the holder is then doubtful. */
+  async getOfShard(node: NodeNumber, shard: string, request: ShardRequest): Promise<Uint8Array | undefined> {
+    const abort = new AbortController();
+    const reading = this.#timed(node, abort.signal, () =>
+      this.#fetch("fetch shard", node, shard, { ...request, signal: abort.signal }),
+    );
+    const timeoutMs = Math.max(CHUNK_HEDGE_MS, 4 * this.readMs(node));
+    return await withTimeout(this.#runtime.timers, timeoutMs, reading.catch(ignoreFailure), () => {
+      this.#of(node).failedAtMs = this.#runtime.clock.monotonicMs();
+      abort.abort();
+      return undefined;
+    });
+  }
+
   /** The verified chunk, from its shards (P44). @throws as readStripe; CORRUPT also if the stripe belongs to another chunk */
   async #readShards(
     replica: NodeNumber,
@@ -291,7 +307,7 @@ export class ChunkStores {
     shard: string,
     hedgeMs: number,
     signal: AbortSignal,
-    into: Pick<ChunkRequest, "allocate" | "onCached">,
+    into: ShardRequest,
   ): Promise<Uint8Array> {
     const { clock } = this.#runtime;
     if (!this.#holder.map.nodes.some(({ number }) => number === node)) {

@@ -47,6 +47,8 @@ export interface DownloadWindowParts<Pinned> {
   readonly buffers: BufferPool | undefined;
   /** Whether a chunk that is larger than any window may be fetched whole. */
   readonly mayExceedWindow: boolean;
+  /** The most bytes of a chunk that one span may have from `start` on. Default: all of them. */
+  spanBytesMax?: ((chunk: PlacedChunk, start: number) => number) | undefined;
   /** Fetches and verifies bytes start … end of a chunk. */
   fetch(chunk: PlacedChunk, start: number, end: number, signal: AbortSignal): Promise<Uint8Array | DeferredSpan<Pinned>>;
 }
@@ -243,7 +245,8 @@ export class DownloadWindow<Pinned extends PinnedBytes> {
     const { memory, end } = this.#parts;
     const chunk = this.#nextChunk();
     const start = this.#plannedTo - chunk.startByte;
-    const restBytes = Math.min(chunk.sizeBytes - start, end + 1 - this.#plannedTo);
+    const spanBytesMax = this.#parts.spanBytesMax?.(chunk, start) ?? chunk.sizeBytes;
+    const restBytes = Math.min(chunk.sizeBytes - start, end + 1 - this.#plannedTo, spanBytesMax);
     const isPrefetch = this.#spans.length > 0;
     if (this.#wantsWhole(chunk, restBytes) && memory.takeSpare(chunk.sizeBytes + LARGE_PIECE_BYTES)) {
       this.#fetch(chunk, start, restBytes, chunk.sizeBytes + LARGE_PIECE_BYTES);
@@ -251,7 +254,7 @@ export class DownloadWindow<Pinned extends PinnedBytes> {
     }
     for (let bytesMax = this.#windowBytes; ; bytesMax /= 2) {
       const { sizeBytes, memoryBytes } = spanOf(chunk.sizeBytes, start, restBytes, bytesMax);
-      if (isPrefetch && this.#plannedTo - this.#sentTo + sizeBytes > this.#windowBytes) return false;
+      if (isPrefetch && !this.#hasRoomAhead(sizeBytes)) return false;
       const takenBytes = isPrefetch || memoryBytes > DOWNLOAD_PIECE_BYTES ? memoryBytes : 0;
       if (takenBytes === 0 || memory.take(takenBytes, isPrefetch ? "slow" : this.#kind)) {
         this.#fetch(chunk, start, sizeBytes, takenBytes);
@@ -260,6 +263,16 @@ export class DownloadWindow<Pinned extends PinnedBytes> {
       }
       if (isPrefetch) return false;
     }
+  }
+
+  /** The widest window always has room for a second span, or a download of large chunks could not fetch while it sends. */
+  #hasRoomAhead(sizeBytes: number): boolean {
+    if (this.#plannedTo - this.#sentTo + sizeBytes <= this.#windowBytes) return true;
+    return (
+      this.#windowBytes === TRANSFER_BUFFER_BYTES_MAX &&
+      this.#spans.length === 1 &&
+      this.#spans[0]?.takenBytes === TRANSFER_BUFFER_BYTES_MAX
+    );
   }
 
   /** Whether this is a chunk larger than any window, of which a fast reader will soon need every byte. */

@@ -2,7 +2,8 @@
  * Downloads the chunks of a version, in order. A few are fetched ahead (download-window.ts).
  * Each is verified against its checksum in the head
  * before any of it is passed on (I10). If a copy is missing, slow or corrupt, the next replica is asked, and the store with the
- * bad copy is told. Of a chunk that is only needed in part, just that range is read (range-read.ts).
+ * bad copy is told. Of a chunk that is only needed in part, just that range is read (range-read.ts). A large chunk with
+ * an erasure code is read as several ranges.
  */
 
 import { checksumOf } from "../../core/base/checksum.ts";
@@ -14,14 +15,22 @@ import { type BufferPool, copyOf } from "../../core/base/memory/buffer-pool.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import type { OnCached } from "../../core/erasure/read-stripe.ts";
 import { RETRY_BASE_MS, RETRY_MAX_MS, TRANSFER_BUFFER_BYTES_MAX, UNAVAILABLE_TIMEOUT_MS } from "../../core/limits.ts";
-import type { CachedFile, CacheUse, PinChunk, PinnedBytes } from "../../core/ports.ts";
+import type { CachedChunk, CacheUse, PinChunk, PinnedBytes } from "../../core/ports.ts";
 import { EventQueue } from "../../core/routing/event-queue.ts";
 import { chunksFrom, type NamedChunk } from "../../core/wire/extents.ts";
 import type { Version } from "../../core/wire/generated/messages.ts";
 import type { CallerCache } from "./chunk-cache.ts";
 import { CHUNK_HEDGE_MS } from "./chunk-stores.ts";
 import { type DeferredSpan, DownloadWindow } from "./download-window.ts";
-import { isWorthRanging, type RangePorts, readRange, reportBadCopy, saysItHasNone } from "./range-read.ts";
+import {
+  type ChunkRange,
+  isWorthRanging,
+  type RangePorts,
+  readRange,
+  reportBadCopy,
+  saysItHasNone,
+  spanBytesMax,
+} from "./range-read.ts";
 import { isZeros } from "./zeros.ts";
 
 export interface DownloadPorts extends RangePorts {
@@ -44,9 +53,8 @@ export interface ChunkRead extends ByteRange, CacheUse {
 const NEVER_ABORTED = new AbortController().signal;
 
 /** A chunk to download. `start` and `end` select the wanted bytes within the chunk. */
-interface ChunkToGet extends NamedChunk, ChunkRead {
+interface ChunkToGet extends ChunkRange, ChunkRead {
   readonly onCached?: OnCached;
-  readonly owner: Path;
   /** How an error message begins: `chunk 3 of /big`. */
   readonly what: string;
   /** Identifies the download that may go on to read the next range of this chunk. */
@@ -88,10 +96,12 @@ export async function* download<Pinned extends PinnedBytes = never>(
     timers: ports.runtime.timers,
     mayExceedWindow: isDirect,
     chunks: chunksFrom(version, start),
+    // A cache keeps whole chunks.
+    spanBytesMax: ports.chunkCache === undefined ? (chunk, start) => spanBytesMax(ports, chunk, start) : undefined,
     fetch: (chunk, start, end, signal) => {
       const what = `chunk ${chunk.index} of ${path}`;
       const wanted = { ...chunk, start, end, isIsolated: true, owner: path, what, download: window };
-      const mayDefer = isDirect && chunk.sizeBytes <= TRANSFER_BUFFER_BYTES_MAX && !isWorthRanging(wanted);
+      const mayDefer = isDirect && chunk.sizeBytes <= TRANSFER_BUFFER_BYTES_MAX;
       return mayDefer ? getOrDefer(ports, wanted, signal, buffers, pin) : getChunk(ports, wanted, signal, buffers);
     },
   });
@@ -122,22 +132,33 @@ async function getOrDefer<Pinned>(
   buffers: BufferPool,
   pin: PinChunk<Pinned> | undefined,
 ): Promise<Uint8Array | DeferredSpan<Pinned>> {
-  const { sizeBytes, checksum, start, end } = wanted;
-  let files: readonly CachedFile[] = [];
-  const onCached: OnCached = (found) => {
-    files = found;
+  let found: readonly [cached: CachedChunk, start: number] | undefined;
+  const onCachedSections = (cached: CachedChunk, start: number): void => {
+    found = [cached, start];
   };
-  const fetched = await getChunk(ports, { ...wanted, onCached }, signal, buffers);
-  if (fetched.length > 0) return fetched;
+  const onCached: OnCached = (files) => {
+    const isIntact = (bytes: Uint8Array): boolean => checksumOf(bytes) === wanted.checksum;
+    found = [{ files, fileStart: 0, sizeBytes: wanted.sizeBytes, isIntact }, wanted.start];
+  };
+  const fetched = await getChunk(
+    ports,
+    { ...wanted, ...(isWorthRanging(wanted) ? { onCachedSections } : { onCached }) },
+    signal,
+    buffers,
+  );
+  if (fetched.length > 0 || found === undefined) return fetched;
+  const [cached, start] = found;
+  const { files, sizeBytes } = cached;
+  const end = start + wanted.end - wanted.start;
   const read = async (): Promise<Uint8Array> => {
     const bytes = buffers.take(sizeBytes);
     const fileBytes = Math.ceil(sizeBytes / files.length);
     const isRead = files.every((file, place) => file.read(bytes.subarray(place * fileBytes, (place + 1) * fileBytes)));
-    if (isRead && checksumOf(bytes) === checksum) return bytes.subarray(start, end + 1);
+    if (isRead && cached.isIntact(bytes)) return bytes.subarray(start, end + 1);
     buffers.give(bytes);
     return await getChunk(ports, wanted, signal, buffers); // it also reports a damaged copy
   };
-  return { read, pin: () => pin?.({ files, sizeBytes, checksum }, start, end) };
+  return { read, pin: () => pin?.(cached, start, end) };
 }
 
 /** The wanted part of a chunk, through the cache if there is one. */

@@ -20,7 +20,8 @@ export const SLOTS_PER_CHUNK = 12;
 export const SINGLE_COPY_FACTOR = 3;
 /** For how many large chunks the replica that serves their ranges is remembered. */
 const RANGE_REPLICAS_MAX = 4_096;
-const PARITY_KEPT_BYTES_MAX = 16 * MIB;
+/** Enough for the parity of 2+2, if all chunks that are sent at a time are large. */
+const PARITY_KEPT_BYTES_MAX = 64 * MIB;
 
 /** The concurrency and memory limits that all transfers of a client share, including a gateway's transfers for its S3 users. */
 export class TransferLimits {

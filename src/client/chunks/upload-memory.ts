@@ -10,14 +10,24 @@ import { Semaphore, type SlotRequest } from "../../core/base/concurrency/semapho
 import { QdfsError } from "../../core/base/errors.ts";
 import { BufferPool, type BufferSource } from "../../core/base/memory/buffer-pool.ts";
 import { freeBytes } from "../../core/base/memory/free-bytes.ts";
-import { limitToBudget } from "../../core/base/memory/memory-budget.ts";
-import { CHUNK_BYTES_MAX, CHUNK_STRAGGLE_MS, MIB, UPLOAD_BYTES_MAX, UPLOAD_RESERVE_BYTES_MAX } from "../../core/limits.ts";
+import { limitToBudget, processMemoryBytes } from "../../core/base/memory/memory-budget.ts";
+import {
+  CHUNK_BYTES_DEFAULT,
+  CHUNK_BYTES_MAX,
+  CHUNK_STRAGGLE_MS,
+  LARGE_CHUNK_FACTOR,
+  MIB,
+  UPLOAD_BYTES_MAX,
+  UPLOAD_RESERVE_BYTES_MAX,
+} from "../../core/limits.ts";
 import type { OpenSpill, Spill, Timers } from "../../core/ports.ts";
 import { abandonStragglers, type StoringChunk } from "./chunk-put.ts";
 import { MemorySpill } from "./memory-spill.ts";
 
 const SMALL_CHUNK_BYTES_MAX = MIB;
 const SMALL_POOL_BYTES = 24 * MIB;
+/** In a server, as many large chunks can be filled at a time as ordinary ones. A client only has room for the largest chunk. */
+const LARGE_POOL_BYTES = LARGE_CHUNK_FACTOR * UPLOAD_BYTES_MAX;
 /** How long an upload waits behind fast uploads, before it spills its chunk instead. */
 const SPILL_AFTER_MS = 5_000;
 
@@ -57,7 +67,9 @@ export class UploadMemory {
   openDiskSpill: OpenSpill | undefined;
   readonly #small = new Pool(limitToBudget("smallUploads", SMALL_POOL_BYTES));
   readonly #ordinary = new Pool(limitToBudget("uploads", UPLOAD_BYTES_MAX));
-  readonly #large = new Pool(CHUNK_BYTES_MAX);
+  readonly #large = new Pool(Math.max(CHUNK_BYTES_MAX, processMemoryBytes() ? limitToBudget("uploads", LARGE_POOL_BYTES) : 0));
+  /** Whether the budget has room for several large chunks and their parity. */
+  readonly fitsLargeChunks = limitToBudget("uploads", CHUNK_BYTES_MAX) === CHUNK_BYTES_MAX;
   readonly #reserveBytes = new Semaphore(limitToBudget("uploads", UPLOAD_RESERVE_BYTES_MAX));
   readonly #timers: Timers;
   readonly #waitMsMax: number;
@@ -69,9 +81,9 @@ export class UploadMemory {
     this.#waitMsMax = waitMsMax;
   }
 
-  /** Takes the buffers of all but the largest chunks from this source. */
+  /** Takes the buffers from this source, as far as it provides them. */
   allocateFrom(source: BufferSource): void {
-    for (const { buffers } of [this.#small, this.#ordinary]) buffers.source = source;
+    for (const { buffers } of [this.#small, this.#ordinary, this.#large]) buffers.source = source;
   }
 
   get usedBytes(): number {
@@ -135,7 +147,7 @@ export class UploadMemory {
 
   #poolOf(sizeBytes: number): Pool {
     if (sizeBytes <= SMALL_CHUNK_BYTES_MAX) return this.#small;
-    return sizeBytes <= this.#ordinary.bytesMax / 2 ? this.#ordinary : this.#large;
+    return sizeBytes <= Math.min(CHUNK_BYTES_DEFAULT, this.#ordinary.bytesMax / 2) ? this.#ordinary : this.#large;
   }
 
   /** Waits for the request, and meanwhile aborts slow transfers of chunks that are already durable. */

@@ -13,10 +13,12 @@ import { fileOf } from "../../core/base/register-name.ts";
 import { inlineLimitOf } from "../../core/cluster/capacity/inline-limit.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import {
+  CHUNK_BYTES_DEFAULT,
   CHUNK_BYTES_MAX,
   CHUNK_STRAGGLE_MS,
   CHUNKS_IN_FLIGHT,
   CHUNKS_MAX,
+  LARGE_CHUNK_FACTOR,
   TRANSFER_BUFFER_BYTES_MAX,
 } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
@@ -51,6 +53,8 @@ export interface UploadRequest {
   readonly isPart?: boolean;
   /** Only content within the policy's limit is stored inline, even where a higher limit applies (inline-limit.ts). */
   readonly prefersChunks?: boolean;
+  /** See `ObjectPutOptions.isRarelyEdited`. */
+  readonly isRarelyEdited?: boolean | undefined;
   /** If false, content in chunks gets "" as its checksum. Each chunk has its own in any case. */
   readonly needsChecksum?: boolean;
   readonly sizeHintBytes: number;
@@ -99,7 +103,10 @@ export async function upload(ports: UploadPorts, request: UploadRequest): Promis
     assert(chunkSizeBytes > inlineLimitBytes, "a chunk is larger than any inline content");
     const before = await prepareChunks(request);
     reader.unread(beginning.subarray(0, filled));
-    const chosenBytes = chunkSizeFor(request.fileHintBytes ?? sizeHintBytes, chunkSizeBytes);
+    const chosenBytes = chunkSizeFor(
+      request.fileHintBytes ?? sizeHintBytes,
+      leastChunkBytes(ports, request, sizeHintBytes, before),
+    );
     return await new Uploading(ports, request, chosenBytes, before).run(reader, sizeHintBytes);
   } finally {
     await reader.close();
@@ -131,6 +138,24 @@ async function beginningOf(reader: ContentReader, inlineLimitBytes: number, size
 
 function inlined(inline: Uint8Array): UploadedContent {
   return { sizeBytes: inline.length, checksum: checksumOf(inline), inline, extents: [] };
+}
+
+/** The policy's chunk size, or that of large chunks. They save most of the requests, files and flushes of direct shards. */
+function leastChunkBytes(
+  { holder, limits }: UploadPorts,
+  request: UploadRequest,
+  sizeHintBytes: number,
+  { current }: StoredBefore,
+): number {
+  const { policy, storage } = holder.map;
+  const [ordinaryBytes, largeBytes] = [policy.chunkSizeBytes, LARGE_CHUNK_FACTOR * policy.chunkSizeBytes];
+  const isPossible = storage?.directShards && ordinaryBytes <= CHUNK_BYTES_DEFAULT && limits.memory.fitsLargeChunks;
+  if (!isPossible || sizeHintBytes <= ordinaryBytes) return ordinaryBytes;
+  // Only chunks of the same size can be shared with the current version.
+  const currentBytes =
+    current !== undefined && current.sizeBytes > ordinaryBytes ? current.extents[0]?.chunkSizeBytes : undefined;
+  if (currentBytes === ordinaryBytes || currentBytes === largeBytes) return currentBytes;
+  return request.isRarelyEdited ? largeBytes : ordinaryBytes;
 }
 
 /** The policy's chunk size, doubled until `sizeBytes` fit into CHUNKS_MAX chunks. */

@@ -4,7 +4,7 @@ import type { SpoolFile } from "../../core/ports.ts";
 import type { NamedChunk } from "../../core/wire/extents.ts";
 import type { ChunkRead } from "../chunks/download.ts";
 import type { ChunkUpload } from "./chunk-upload.ts";
-import type { Span } from "./draft-layout.ts";
+import { fewerSlices, type Span } from "./draft-layout.ts";
 import type { DraftSpace, Tenant } from "./draft-space.ts";
 
 export interface BlockPorts {
@@ -86,7 +86,7 @@ export class Block implements Tenant {
     if (chunk !== undefined) return [{ start, sizeBytes, kind: "kept", chunk }];
     if (this.isHole) return [{ start, sizeBytes, kind: "zeros" }];
     const slices = maySlice && this.#written !== undefined ? this.#slices() : [];
-    return slices.every(isWritten) ? [{ start, sizeBytes, kind: "written" }] : slices;
+    return slices.every(isWritten) ? [{ start, sizeBytes, kind: "written" }] : fewerSlices(slices);
   }
 
   #slices(): readonly Span[] {

@@ -125,6 +125,7 @@ export class MultipartUploads {
       path: multipartName(path, id),
       content,
       isPart: true,
+      isRarelyEdited: true,
       needsChecksum: !hasEtag,
       sizeHintBytes,
       fileHintBytes: hintOfPart(sizeHintBytes),

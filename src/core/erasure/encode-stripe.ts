@@ -3,6 +3,7 @@
 import { checksumOf, sha256 } from "../base/checksum.ts";
 import { type AllocateBytes, newBytes } from "../base/memory/buffer-pool.ts";
 import type { Stripe } from "../wire/generated/messages.ts";
+import { sectionFields } from "../wire/sections.ts";
 import { NO_HOLDER, shardBytesOf } from "../wire/stripe.ts";
 import { encodeParity } from "./reed-solomon.ts";
 
@@ -19,12 +20,14 @@ export interface EncodeOptions {
   /** The stripe's digest and the chunk's checksum, if they need not be computed. */
   readonly digest?: string;
   readonly checksum?: string;
+  /** The size of the shards' sections. By default, each shard is one section. */
+  readonly sectionBytes?: number;
 }
 
 export function encodeStripe(
   bytes: Uint8Array,
   { k, m }: Pick<Stripe, "k" | "m">,
-  { allocate = newBytes, digest = sha256(bytes), checksum = checksumOf(bytes) }: EncodeOptions = {},
+  { allocate = newBytes, digest = sha256(bytes), checksum = checksumOf(bytes), sectionBytes = bytes.length }: EncodeOptions = {},
 ): EncodedStripe {
   const sizeBytes = bytes.length;
   const shardBytes = shardBytesOf({ k, sizeBytes });
@@ -39,7 +42,7 @@ export function encodeStripe(
   encodeParity(data, parity);
   const shards = [...data, ...parity];
   const [checksums, holders] = [shards.map(checksumOf), shards.map(() => NO_HOLDER)];
-  return { stripe: { k, m, sizeBytes, checksum, digest, checksums, holders }, shards };
+  return { stripe: { k, m, sizeBytes, checksum, digest, checksums, holders, ...sectionFields(shards, sectionBytes) }, shards };
 }
 
 /**

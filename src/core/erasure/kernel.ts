@@ -2,6 +2,7 @@
  * Loads the loops over bytes (kernel.wat). They are WebAssembly SIMD, which is the same on every processor. WebAssembly sees only
  * its own memory, so callers copy their bytes there in tiles that are small enough to stay in the CPU's cache.
  */
+import { QdfsError } from "../base/errors.ts";
 import { times } from "./field.ts";
 import { KERNEL_MODULE } from "./generated/kernel-module.ts";
 
@@ -27,7 +28,9 @@ export function canRunCodes(): boolean {
   return isValid;
 }
 
+/** @throws QdfsError WRONG_STATE unless `canRunCodes`. A reader then lets a replica decode the chunk */
 export function kernel(): Kernel {
+  if (!canRunCodes()) throw new QdfsError("WRONG_STATE", "erasure codes need a processor with AVX");
   loaded ??= load();
   return loaded;
 }

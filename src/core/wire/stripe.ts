@@ -6,7 +6,7 @@
  * If a writer makes the shards, DIGEST comes from its secret *ticket* instead of the chunk (P57).
  */
 
-import { sha256 } from "../base/checksum.ts";
+import { CHECKSUM_BYTES, sha256 } from "../base/checksum.ts";
 import type { ChunkId } from "../base/ids.ts";
 import { CHUNK_BYTES_MAX, DATA_SHARDS_MAX, DATA_SHARDS_MIN, PARITY_SHARDS_MAX } from "../limits.ts";
 import type { Stripe } from "./generated/messages.ts";
@@ -15,6 +15,9 @@ export type ShardName = string;
 
 /** In `Stripe.holders` and `Storage.holders`: this shard is not assigned to any node. */
 export const NO_HOLDER = 0;
+
+/** The most sections that a shard may have (sections.ts). */
+export const SECTIONS_MAX = 32;
 
 const DIGEST_DIGITS = 32;
 const CHECKSUM_DIGITS = 16;
@@ -89,5 +92,7 @@ export function isValidStripe(stripe: Stripe): boolean {
   if (!isCode(stripe) || checksums.length !== k + m || holders.length !== k + m) return false;
   if (sizeBytes < 1 || sizeBytes > CHUNK_BYTES_MAX || !HEX_32_BYTES.test(digest)) return false;
   if (stripe.chunkDigest && !HEX_32_BYTES.test(stripe.chunkDigest)) return false;
+  const sections = stripe.sectionBytes ? Math.ceil(shardBytesOf(stripe) / stripe.sectionBytes) : 0;
+  if (sections > SECTIONS_MAX || (stripe.sectionChecksums?.length ?? 0) !== (k + m) * sections * CHECKSUM_BYTES) return false;
   return [checksum, ...checksums].every((one) => CHECKSUM.test(one));
 }

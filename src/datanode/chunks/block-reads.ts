@@ -3,7 +3,7 @@
  *
  * The first read of a chunk reads all of it, verifies it against the checksum in the index, and derives the list of its block
  * checksums. Later reads take only their blocks from the disk. The lists are a cache in memory, so nothing new is stored, and a
- * list that was evicted is derived again.
+ * list that was evicted is derived again. If the reader names a section of a shard, only that is read, and has a list (P72).
  *
  * A long range is answered with its checksums only. The reader fetches its blocks over HTTP.
  */
@@ -19,7 +19,7 @@ import type { ChunkFiles } from "../../core/datanode-ports.ts";
 import { CHUNK_BYTES_DEFAULT, MIB } from "../../core/limits.ts";
 import type { BulkHandler, Caller, OpenedChunk } from "../../core/ports.ts";
 import { areIntact, blockBytesOf, blockChecksums, RANGE_BYTES_MAX, RANGE_REQUEST_BYTES_MAX } from "../../core/wire/blocks.ts";
-import type { Blocks, ReadBlocks } from "../../core/wire/generated/messages.ts";
+import type { Blocks, ReadBlocks, Section } from "../../core/wire/generated/messages.ts";
 import { isShardName } from "../../core/wire/stripe.ts";
 import { scanBytesOf, scanFile } from "./scan-file.ts";
 
@@ -59,26 +59,27 @@ export class BlockReads {
     const opened = await this.#open(asked, caller);
     if (opened.stripe !== undefined) return { blockBytes: 0, content: NO_BYTES, checksums: NO_BYTES, stripe: opened.stripe };
 
-    const key = `${name} ${checksum}`;
-    const blockBytes = blockBytesOf(opened.sizeBytes);
+    const section = asked.section ?? { start: 0, sizeBytes: opened.sizeBytes, checksum };
+    const key = `${name} ${checksum} ${section.start} ${section.sizeBytes} ${section.checksum}`;
+    const blockBytes = blockBytesOf(section.sizeBytes);
     const [firstBlock, endBlock] = [Math.floor(start / blockBytes), Math.ceil((start + sizeBytes) / blockBytes)];
-    const [from, to] = [firstBlock * blockBytes, Math.min(opened.sizeBytes, endBlock * blockBytes)];
+    const [from, to] = [firstBlock * blockBytes, Math.min(section.sizeBytes, endBlock * blockBytes)];
     const blocksOf = (content: Uint8Array, list: Uint8Array): Blocks => ({
       blockBytes,
       content,
       checksums: list.subarray(firstBlock * CHECKSUM_BYTES, endBlock * CHECKSUM_BYTES),
     });
-    const list = this.#lists.get(key) ?? (await this.#derived(key, name, opened));
+    const list = this.#lists.get(key) ?? (await this.#derived(key, name, section));
     if (asked.checksumsOnly || sizeBytes > RANGE_REQUEST_BYTES_MAX) return blocksOf(NO_BYTES, list);
     const blocks = blocksOf(new Uint8Array(to - from), list);
-    await this.#files.readRange(name, from, blocks.content);
+    await this.#files.readRange(name, section.start + from, blocks.content);
     if (areIntact(blocks)) return blocks;
     this.#lists.delete(key); // in case the list is at fault, and not the file
     throw damaged(name);
   }
 
   /** Checks the request and the caller's permissions. */
-  async #open({ name, checksum, start, sizeBytes }: ReadBlocks, caller: Caller): Promise<OpenedChunk> {
+  async #open({ name, checksum, start, sizeBytes, section }: ReadBlocks, caller: Caller): Promise<OpenedChunk> {
     if (sizeBytes < 1 || sizeBytes > RANGE_BYTES_MAX)
       throw new QdfsError("BAD_REQUEST", `a range must have from 1 to ${RANGE_BYTES_MAX} bytes`);
     const opened = await this.#stores.openChunk(name);
@@ -86,28 +87,31 @@ export class BlockReads {
     if (isShardName(name)) checkShard("read", caller);
     else checkChunk("read", opened.owners, caller, opened.findOwner);
     if (opened.checksum !== checksum) throw new QdfsError("CORRUPT", `the copy of ${name} here has another checksum`);
-    if (start + sizeBytes > opened.sizeBytes) throw new QdfsError("BAD_REQUEST", `${name} has only ${opened.sizeBytes} bytes`);
+    const endByte = section ? section.start + section.sizeBytes : start + sizeBytes;
+    if (endByte > opened.sizeBytes) throw new QdfsError("BAD_REQUEST", `${name} has only ${opened.sizeBytes} bytes`);
+    if (section && (start + sizeBytes > section.sizeBytes || section.checksum.length !== checksum.length))
+      throw new QdfsError("BAD_REQUEST", "the section does not contain the range, or has no checksum");
     return opened;
   }
 
-  #derived(key: string, name: string, opened: OpenedChunk): Promise<Uint8Array> {
+  #derived(key: string, name: string, section: Section): Promise<Uint8Array> {
     let reading = this.#wholeReads.get(key);
     if (reading === undefined) {
-      reading = this.#readWhole(key, name, opened).finally(() => this.#wholeReads.delete(key));
+      reading = this.#readWhole(key, name, section).finally(() => this.#wholeReads.delete(key));
       this.#wholeReads.set(key, reading);
     }
     return reading;
   }
 
-  /** Verifies the whole file, and returns the list of its block checksums. */
-  async #readWhole(key: string, name: string, { checksum, sizeBytes }: OpenedChunk): Promise<Uint8Array> {
+  /** Verifies the whole file or section, and returns the list of its block checksums. */
+  async #readWhole(key: string, name: string, { start: fileStart, checksum, sizeBytes }: Section): Promise<Uint8Array> {
     await this.#memory.wait(scanBytesOf(sizeBytes));
     const buffer = this.#buffers.take(scanBytesOf(sizeBytes));
     try {
       const blockBytes = blockBytesOf(sizeBytes);
       const list = new Uint8Array(Math.ceil(sizeBytes / blockBytes) * CHECKSUM_BYTES);
       const found = await scanFile(sizeBytes, buffer, async (piece, start) => {
-        await this.#files.readRange(name, start, piece);
+        await this.#files.readRange(name, fileStart + start, piece);
         list.set(blockChecksums(piece, blockBytes), (start / blockBytes) * CHECKSUM_BYTES);
       });
       if (found !== checksum) throw damaged(name);

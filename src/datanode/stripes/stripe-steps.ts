@@ -19,6 +19,7 @@ import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { partsOfId } from "../../core/wire/extents.ts";
 import { type ChunkAt, NodeState, type Stripe } from "../../core/wire/generated/messages.ts";
+import { sectionBytesOf } from "../../core/wire/sections.ts";
 import {
   awaitsScrub,
   checksumOfShard,
@@ -106,7 +107,8 @@ export class StripeSteps {
     const bytes = await chunks.readCopy(row, allocate);
     if (bytes === undefined || !code) return;
     const digest = await this.#parts.digests.digestOf(row.chunk, bytes);
-    const { stripe, shards } = encodeStripe(bytes, code, { allocate, digest, checksum: row.checksum });
+    const sectionBytes = sectionBytesOf(maps.map.policy);
+    const { stripe, shards } = encodeStripe(bytes, code, { allocate, digest, checksum: row.checksum, sectionBytes });
     const wanted = holders.wantedFor(row.chunk, stripe);
     const { vouching, failure } = await this.#ensureShardsStored(
       row.chunk,

@@ -5,7 +5,7 @@ import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { detailsOf } from "../../core/base/error-details.ts";
 import { assert, codeOf } from "../../core/base/errors.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
-import { FILES_IN_FLIGHT } from "../../core/limits.ts";
+import { CHUNK_BYTES_DEFAULT, FILES_IN_FLIGHT } from "../../core/limits.ts";
 import { setAttributes } from "./attributes.ts";
 import { commit } from "./commit.ts";
 import { MountError, mountErrorOf } from "./errors.ts";
@@ -181,7 +181,9 @@ export class OpenFiles {
     if (file.failure !== undefined) throw file.failure;
     const { stored } = node;
     if (offset + sizeBytes > file.draft.sizeBytes) node.cache.sizeSent(file.draft.sizeBytes);
-    const read = file.draft.read(offset, sizeBytes, reader.isRandom(offset));
+    // A program that reads only the beginning of a file must not wait for a large chunk.
+    const isLargeStart = offset === 0 && (file.draft.chunkAt(0).stored?.sizeBytes ?? 0) > CHUNK_BYTES_DEFAULT;
+    const read = file.draft.read(offset, sizeBytes, isLargeStart || reader.isRandom(offset));
     this.#readAhead.follow(reader, node.register, file.draft, offset, sizeBytes);
     try {
       return await read;

@@ -1,6 +1,6 @@
 /** The contents that a chaos run writes. They have many sizes, and each one identifies its put. */
 
-import { type Code, SHARD_BYTES_MIN } from "../../core/cluster/capacity/storage.ts";
+import { type Code, codedBytesMin } from "../../core/cluster/capacity/storage.ts";
 import { CHUNK_BYTES_DEFAULT, INLINE_BYTES_MAX } from "../../core/limits.ts";
 import type { Clock, Random } from "../../core/ports.ts";
 import { contentBlock, VALUE_ID_BYTES, Values } from "../bench/values.ts";
@@ -24,7 +24,8 @@ export interface MediumContents {
 
 /** Most of these are large enough to be coded, one does not divide by k, and the last is written as direct shards. */
 export function codedContents({ k }: Code, share = MEDIUM_SHARE): MediumContents {
-  return { sizesBytes: [INLINE_BYTES_MAX + 1, k * SHARD_BYTES_MIN, k * SHARD_BYTES_MIN + 1, k * 150_000, k * 530_000], share };
+  const codedBytes = codedBytesMin({ chunkSizeBytes: CHUNK_BYTES_DEFAULT }, k);
+  return { sizesBytes: [INLINE_BYTES_MAX + 1, codedBytes, codedBytes + 1, k * 150_000, k * 530_000], share };
 }
 
 /** The id in the first bytes of a content, as 16 hex digits. Shorter contents have none. */

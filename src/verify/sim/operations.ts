@@ -100,7 +100,7 @@ async function change(operation: PlannedOperation, call: Call, context: Operatio
 }
 
 async function applyChange(
-  { kind, budgetMs, sizeBytes, index, choice, from }: PlannedOperation,
+  { kind, budgetMs, sizeBytes, isRarelyEdited, index, choice, from }: PlannedOperation,
   { path, precondition, of = 1 }: Call,
   context: OperationContext,
 ): Promise<{ version: number; guarantee: "linearizable" | "early-ack" | "eventual" }> {
@@ -128,7 +128,9 @@ async function applyChange(
     default: {
       const ack = kind === "put-early" ? { ack: 1 + Math.floor(choice * n) } : {};
       const ifAbsent = precondition !== undefined && "absent" in precondition;
-      return await client.put(path, contentOf(index, sizeBytes), { timeoutMs, ifAbsent, ...ifVersion, ...ack });
+      // A file keeps the size of its chunks, so its first writer must know of the code.
+      if (isRarelyEdited && !client.map.storage) await client.refreshMap();
+      return await client.put(path, contentOf(index, sizeBytes), { timeoutMs, ifAbsent, isRarelyEdited, ...ifVersion, ...ack });
     }
   }
 }

@@ -103,6 +103,7 @@ export interface PlannedOperation {
   readonly from: string;
   /** Content size of a put. */
   readonly sizeBytes: number;
+  readonly isRarelyEdited?: boolean;
   /** Pause between the client's previous operation and this one. */
   readonly pauseMs: number;
   readonly budgetMs: number;
@@ -324,7 +325,7 @@ function linksOf(random: Random, { links }: Recipe): LinkQuality {
 
 function weightsOf(recipe: Recipe, index: number): Partial<typeof OPERATION_WEIGHTS> {
   const { garbage, mostlyReads, readsLast, versioned, superNodes } = recipe;
-  if (mostlyReads) return index < FIRST_PUTS ? { put: 1 } : { put: 1, get: 20 };
+  if (mostlyReads) return index < FIRST_PUTS ? { put: 1 } : { put: recipe.largeChunks ? 3 : 1, get: 20 };
   if (readsLast) return index < OPERATIONS_DEFAULT / 2 ? WRITES_FIRST : READS_LAST;
   if (superNodes) return { ...OPERATION_WEIGHTS, get: 10, ls: 25 };
   if (versioned) return VERSIONS_WEIGHTS;
@@ -332,7 +333,8 @@ function weightsOf(recipe: Recipe, index: number): Partial<typeof OPERATION_WEIG
 }
 
 /** A short chunk is not always written as shards, so most contents of a recipe with direct shards have no short last chunk. */
-function chunkedBytesOf(random: Random, { directShards }: Recipe): number {
+function chunkedBytesOf(random: Random, { directShards, largeChunks }: Recipe): number {
+  if (largeChunks) return between(random, CHUNK_SIZE_BYTES + 1, 9 * CHUNK_SIZE_BYTES);
   if (directShards && random.unit() < 0.8) return between(random, 1, 3) * CHUNK_SIZE_BYTES;
   return between(random, INLINE_LIMIT_BYTES + 1, 3 * CHUNK_SIZE_BYTES);
 }
@@ -358,6 +360,7 @@ function operationOf(
     path,
     from,
     sizeBytes: chunked ? chunkedBytesOf(random, recipe) : between(random, 16, 100),
+    ...(recipe.largeChunks && { isRarelyEdited: true }),
     pauseMs,
     budgetMs: pick(recipe.readsLast ? [ONE_TRY_MS] : [400, 1_500, 4_000], random.unit()),
     choice: random.unit(),

@@ -129,6 +129,8 @@ export interface Recipe {
   readonly codes?: readonly Code[];
   /** Clients write shards directly. Garbage is then collected in only some runs, so that faulty chunks last in the others. */
   readonly directShards?: boolean;
+  /** Puts ask for large chunks, as those of S3 do. */
+  readonly largeChunks?: boolean;
   /** Number of operations, if it is not the usual one. */
   readonly operations?: number;
   /** Several SuperNodes, with an operator and a watcher. The faults are spread over the time of several take-overs. */
@@ -688,6 +690,20 @@ export const RECIPES: readonly Recipe[] = [
     codes: [TWO_ONE, TWO_TWO, FOUR_TWO],
     quorum: { n: 3, w: 2, r: 2 },
     mostlyReads: true,
+  },
+  {
+    ...CODED,
+    name: "large-chunks",
+    summary: "files in large chunks of direct shards are read by their sections, while shards are damaged and holders are away",
+    weights: { "shard-loss": 10, crash: 2, freeze: 1, isolate: 1 },
+    operations: 40,
+    filesMax: 1,
+    chunkedShare: 1,
+    codes: [TWO_ONE, TWO_TWO, FOUR_TWO],
+    quorum: { n: 3, w: 2, r: 2 },
+    mostlyReads: true,
+    directShards: true,
+    largeChunks: true,
   },
   {
     ...BASE,

@@ -35,7 +35,11 @@ describe.if(CAN_PIN)("on Linux", () => {
     expect(readdirSync("/proc/self/fd").length).toBeLessThanOrEqual(descriptors);
   });
 
-  test("nothing is loaded for a part of a file, or for one that is short or missing", async () => {
+  test.if(READS_HUGE_PAGES)("whole huge pages in the middle of a file are loaded, too", async () => {
+    expect(await loadInHugePages(evicted(), 2 * MIB, 2 * MIB)).toBe(true);
+  });
+
+  test("nothing is loaded for a part of a huge page, or for a file that is short or missing", async () => {
     const path = evicted();
     const { fsRead } = process.resourceUsage();
     const loads = [loadInHugePages(path, MIB), loadInHugePages(path, BYTES.length + 1), loadInHugePages(`${path}-gone`, MIB)];

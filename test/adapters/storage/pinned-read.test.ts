@@ -38,6 +38,17 @@ describe.if(CAN_PIN)("on Linux", () => {
     }
   });
 
+  test("sections in the middle of a shard are pinned without the rest of it", () => {
+    const sections = BYTES.subarray(MIB, 3 * MIB);
+    const cached = {
+      ...cachedChunk(temporary(), BYTES),
+      fileStart: MIB,
+      sizeBytes: 2 * MIB,
+      isIntact: (found) => sections.equals(found),
+    };
+    expect(restOf(pin(cached, 5, 2 * MIB - 2)).equals(sections.subarray(5, -1))).toBe(true);
+  });
+
   test("a copy may end within a page, but a shard may not, because the next one could not be mapped behind it", () => {
     const bytes = BYTES.subarray(0, 300_002);
     expect(restOf(pin(cachedChunk(temporary(), bytes), 0, 300_001)).equals(bytes)).toBe(true);

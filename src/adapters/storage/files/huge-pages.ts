@@ -21,18 +21,20 @@ let libc: Libc | "not loaded" | undefined = "not loaded";
 let isResident: ReturnType<typeof loadIsResident> | undefined;
 
 /**
- * Returns whether the first `sizeBytes` of the file are in the page cache now. It loads nothing unless they are the whole file.
- * After false, the caller must read in the usual way, which also reports any error.
+ * Returns whether `sizeBytes` of the file from `start` on are in the page cache now. It loads nothing unless they begin with a
+ * huge page, and end with one or with the file. After false, the caller must read in the usual way, which also reports any error.
  */
-export async function loadInHugePages(path: string, sizeBytes: number): Promise<boolean> {
-  if (sizeBytes < FILE_BYTES_MIN) return false;
+export async function loadInHugePages(path: string, sizeBytes: number, start = 0): Promise<boolean> {
+  if (sizeBytes < FILE_BYTES_MIN || start % HUGE_PAGE_BYTES !== 0) return false;
   if (libc === "not loaded") libc = tryLoadLibc(CALLS);
   const calls = libc;
   if (calls === undefined) return false;
   try {
     const file = await openInPool(path, constants.O_RDONLY | constants.O_NOATIME);
     try {
-      return fstatSync(file).size === sizeBytes && (await load(calls, file, sizeBytes));
+      const restBytes = fstatSync(file).size - start;
+      const isWhole = sizeBytes === restBytes || (sizeBytes < restBytes && sizeBytes % HUGE_PAGE_BYTES === 0);
+      return isWhole && (await load(calls, file, start, sizeBytes));
     } finally {
       closeSync(file);
     }
@@ -46,9 +48,14 @@ export async function loadInHugePages(path: string, sizeBytes: number): Promise<
  * The thread pool writes one byte of each huge page to a file in memory. So the kernel touches the mapping: the page fault waits
  * for the disk in that thread, and a failure is an error of the write instead of SIGBUS.
  */
-async function load({ madvise, memfd_create, mmap, munmap }: Libc, file: number, sizeBytes: number): Promise<boolean> {
+async function load(
+  { madvise, memfd_create, mmap, munmap }: Libc,
+  file: number,
+  start: number,
+  sizeBytes: number,
+): Promise<boolean> {
   const { toArrayBuffer }: typeof import("bun:ffi") = require("bun:ffi");
-  const address = Number(mmap(0, sizeBytes, PROT_READ, MAP_SHARED, file, 0));
+  const address = Number(mmap(0, sizeBytes, PROT_READ, MAP_SHARED, file, start));
   if (address === -1) return false;
   const sink = madvise(address, sizeBytes, MADV_HUGEPAGE) === 0 ? memfd_create(Buffer.from("sink\0"), MFD_CLOEXEC) : -1;
   try {
@@ -57,7 +64,7 @@ async function load({ madvise, memfd_create, mmap, munmap }: Libc, file: number,
     if (sink < 0) return false;
     await writeInPool(sink, Array.from({ length: Math.ceil(sizeBytes / HUGE_PAGE_BYTES) }, byteOf));
     isResident ??= loadIsResident();
-    return isResident(file, 0, sizeBytes);
+    return isResident(file, start, start + sizeBytes);
   } finally {
     munmap(address, sizeBytes);
     if (sink >= 0) closeSync(sink);

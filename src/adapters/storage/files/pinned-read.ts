@@ -10,7 +10,6 @@
  */
 import { close, closeSync, constants, fstatSync, openSync, readSync, type Stats } from "node:fs";
 import { constants as osConstants } from "node:os";
-import { checksumOf } from "../../../core/base/checksum.ts";
 import { assert } from "../../../core/base/errors.ts";
 import { MIB, TRANSFER_BUFFER_BYTES_MAX } from "../../../core/limits.ts";
 import type { CachedChunk, PinChunk, PinnedBytes, PinnedFiles } from "../../../core/ports.ts";
@@ -80,7 +79,8 @@ class Pinner {
   }
 
   /** Pins the bytes from `start` up to `end`. */
-  pin({ files, sizeBytes, checksum }: CachedChunk, start: number, end: number): PinnedBytes | undefined {
+  pin(cached: CachedChunk, start: number, end: number): PinnedBytes | undefined {
+    const { files, fileStart, sizeBytes } = cached;
     const fileBytes = Math.ceil(sizeBytes / files.length);
     const isMappable = sizeBytes <= TRANSFER_BUFFER_BYTES_MAX && (files.length === 1 || fileBytes % this.#pageBytes === 0);
     if (!isMappable || this.#pipes.count + files.length * Math.ceil(fileBytes / PIPE_BYTES) > this.#pipesMax) return undefined;
@@ -95,17 +95,19 @@ class Pinner {
         files.every(({ path }, place) => {
           const at = place * fileBytes;
           const mappedBytes = Math.min(fileBytes, sizeBytes - at);
-          const inFile = (offset: number): number => Math.min(mappedBytes, Math.max(0, offset - at));
+          const inFile = (offset: number): number => fileStart + Math.min(mappedBytes, Math.max(0, offset - at));
           const [from, to] = [inFile(start), inFile(end)];
           const file = this.#open(path, constants.O_NOATIME);
           if (file < 0) return false;
           opened.add(file);
-          if (!this.#map(file, at, mappedBytes)) return false;
-          return around.fill(file, 0, from) && pinned.fill(file, from, to) && around.fill(file, to, mappedBytes);
+          if (!this.#map(file, fileStart, at, mappedBytes)) return false;
+          return (
+            around.fill(file, fileStart, from) && pinned.fill(file, from, to) && around.fill(file, to, fileStart + mappedBytes)
+          );
         }) &&
         // This fails where reading the mapping would raise SIGBUS, and it is faster than page faults.
         this.#libc.madvise(this.#address, sizeBytes, MADV_POPULATE_READ) === 0 &&
-        checksumOf(new Uint8Array(this.#mapped, 0, sizeBytes)) === checksum;
+        cached.isIntact(new Uint8Array(this.#mapped, 0, sizeBytes));
     } finally {
       const address = this.#libc.mmap(this.#address, sizeBytes, PROT_NONE, MAP_PRIVATE_ANONYMOUS | MAP_FIXED, -1, 0);
       assert(Number(address) === this.#address, "a mapping can be replaced by an empty one");
@@ -116,8 +118,8 @@ class Pinner {
     return isIntact ? pinned : undefined;
   }
 
-  /** Maps the beginning of a file at offset `at`. Returns whether that worked, and those bytes are in the page cache. */
-  #map(file: number, at: number, sizeBytes: number): boolean {
+  /** Maps a file from `fileStart` on at offset `at`. Returns whether that worked, and those bytes are in the page cache. */
+  #map(file: number, fileStart: number, at: number, sizeBytes: number): boolean {
     const { fcntl, mmap, mincore } = this.#libc;
     const address = this.#address + at;
     // With a lease, a program that truncates the file waits until it is unmapped. Otherwise this process would get SIGBUS. The
@@ -125,7 +127,7 @@ class Pinner {
     return (
       fcntl(file, F_SETSIG, osConstants.signals.SIGURG) === 0 &&
       fcntl(file, F_SETLEASE, F_RDLCK) === 0 &&
-      Number(mmap(address, sizeBytes, PROT_READ, MAP_SHARED | MAP_FIXED, file, 0)) === address &&
+      Number(mmap(address, sizeBytes, PROT_READ, MAP_SHARED | MAP_FIXED, file, fileStart)) === address &&
       mincore(address, sizeBytes, this.#pages) === 0 &&
       !this.#pages.subarray(0, Math.ceil(sizeBytes / this.#pageBytes)).includes(0)
     );

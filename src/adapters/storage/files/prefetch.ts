@@ -15,7 +15,7 @@ let scratch: Uint8Array | undefined;
 export async function prefetch(cached: CachedReader, path: string, start: number, length: number): Promise<boolean> {
   const end = start + length;
   if (length === 0 || cached.read(path, end - 1, PROBE) || !cached.isSupported) return false;
-  if (start === 0 && (await loadInHugePages(path, length))) return true;
+  if (await loadInHugePages(path, length, start)) return true;
   scratch ??= new Uint8Array(4 * MIB);
   for (let at = start; at < end; at += scratch.length) await readFileRange(path, at, scratch.subarray(0, end - at));
   return true;

@@ -10,7 +10,7 @@ import { KIB, MIB } from "../../../core/limits.ts";
 import { type LibcCalls, tryLoadLibc } from "../../runtime/libc.ts";
 
 /** Larger bodies are not passed through shared memory, because handling one at once would block the event loop for too long. */
-export const SHARED_BODY_BYTES_MAX = 8 * MIB;
+export const SHARED_BODY_BYTES_MAX = 16 * MIB;
 /** Smaller buffers stay on the heap, because there are many of them, and copying one costs little. */
 const MAPPED_BYTES_MIN = 256 * KIB;
 /** Each mapped buffer needs a descriptor. Further buffers come from the heap. */

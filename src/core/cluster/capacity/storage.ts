@@ -8,6 +8,7 @@ import { formatMany, formatSize } from "../../base/units.ts";
 import { KIB, LOW_SPACE_BYTES } from "../../limits.ts";
 import type { ClusterMap, Policy, StorageStatus, Stripe } from "../../wire/generated/messages.ts";
 import { NO_HOLDER } from "../../wire/stripe.ts";
+import { countHosts } from "../map/placement.ts";
 
 export type Code = Pick<Stripe, "k" | "m">;
 
@@ -19,13 +20,15 @@ export const DOWN_NODE_LIMIT =
   "while a DataNode is down, shards of deleted files stay on the disks and new files stay copies, until it returns or is replaced";
 
 /** The minimum shard size. Smaller shards cost more in requests and flushes than they save in bytes. */
-export const SHARD_BYTES_MIN = 128 * KIB;
+const SHARD_BYTES_MIN = 64 * KIB;
+/** No code covers a smaller chunk. */
+const CODED_BYTES_MIN = 256 * KIB;
 /** With a small chunk size, the minimum shard size is the chunk size divided by this, so that full chunks are always coded. */
 const SHARDS_PER_CHUNK_MAX = 32;
 
 /** The size of the smallest chunk that a code with `k` data shards covers. */
-export function codedBytesMin({ chunkSizeBytes }: Policy, k: number): number {
-  return k * Math.min(SHARD_BYTES_MIN, chunkSizeBytes / SHARDS_PER_CHUNK_MAX);
+export function codedBytesMin({ chunkSizeBytes }: Pick<Policy, "chunkSizeBytes">, k: number): number {
+  return Math.min(Math.max(CODED_BYTES_MIN, k * SHARD_BYTES_MIN), (k * chunkSizeBytes) / SHARDS_PER_CHUNK_MAX);
 }
 
 /** The code of chunks of this size. Undefined: they are stored as copies. */
@@ -34,13 +37,15 @@ export function codeFor({ storage, policy }: ClusterMap, sizeBytes: number): Cod
   return sizeBytes >= codedBytesMin(policy, storage.k) ? storage : undefined;
 }
 
-/** A writer waits for all its shards, so smaller ones than this would make a put slower than one of copies. */
+/** A writer waits for all its shards. Between machines, smaller ones than this would halve the rate of puts. */
 const DIRECT_SHARD_BYTES_MIN = 512 * KIB;
 
 /** The code with which a writer encodes a chunk of this size itself (P57). Undefined: it sends copies. */
 export function directCodeFor(map: ClusterMap, sizeBytes: number): Code | undefined {
   const code = map.storage?.directShards ? codeFor(map, sizeBytes) : undefined;
-  return code && sizeBytes >= Math.min(code.k * DIRECT_SHARD_BYTES_MIN, map.policy.chunkSizeBytes) ? code : undefined;
+  if (code === undefined || sizeBytes >= Math.min(code.k * DIRECT_SHARD_BYTES_MIN, map.policy.chunkSizeBytes)) return code;
+  // On one machine, copies and their encoding would compete for the same CPUs and disks, and take half as much time again.
+  return countHosts(map.nodes) === 1 ? code : undefined;
 }
 
 /** The disk space that one byte of a large file takes, with its copies or its parity. */

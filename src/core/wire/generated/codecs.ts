@@ -1441,7 +1441,7 @@ function writeChunkAt(w: DirectWriter, m: Message): void {
   if (m.checksum != null) w.uint32(26).string(m.checksum);
 }
 function readStripe(r: StrictReader, outer: number): Message {
-  const m: Message = { k: 0, m: 0, sizeBytes: 0, checksum: "", digest: "", checksums: [], holders: [], unchecked: false, chunkDigest: "", parityChecked: false };
+  const m: Message = { k: 0, m: 0, sizeBytes: 0, checksum: "", digest: "", checksums: [], holders: [], unchecked: false, chunkDigest: "", parityChecked: false, sectionBytes: 0, sectionChecksums: NO_BYTES };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -1455,6 +1455,8 @@ function readStripe(r: StrictReader, outer: number): Message {
       case 64: m.unchecked = r.bool(); break;
       case 74: m.chunkDigest = r.string(); break;
       case 80: m.parityChecked = r.bool(); break;
+      case 88: m.sectionBytes = r.uint32(); break;
+      case 98: m.sectionChecksums = r.bytes(); break;
       default: r.skip(tag);
     }
   }
@@ -1472,6 +1474,8 @@ function writeStripe(w: DirectWriter, m: Message): void {
   if (m.unchecked != null) w.uint32(64).bool(m.unchecked);
   if (m.chunkDigest != null) w.uint32(74).string(m.chunkDigest);
   if (m.parityChecked != null) w.uint32(80).bool(m.parityChecked);
+  if (m.sectionBytes != null) w.uint32(88).uint32(m.sectionBytes);
+  if (m.sectionChecksums != null) w.uint32(98).bytes(m.sectionChecksums);
 }
 function readInspect(r: StrictReader, outer: number): Message {
   const m: Message = { chunk: "" };
@@ -1729,7 +1733,7 @@ function writeRecheck(w: DirectWriter, m: Message): void {
   if (m.encoded != null) for (const value of m.encoded) w.uint32(34).string(value);
 }
 function readReadBlocks(r: StrictReader, outer: number): Message {
-  const m: Message = { name: "", checksum: "", start: 0, sizeBytes: 0, checksumsOnly: false };
+  const m: Message = { name: "", checksum: "", start: 0, sizeBytes: 0, checksumsOnly: false, section: null };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -1738,6 +1742,7 @@ function readReadBlocks(r: StrictReader, outer: number): Message {
       case 24: m.start = r.uint32(); break;
       case 32: m.sizeBytes = r.uint32(); break;
       case 40: m.checksumsOnly = r.bool(); break;
+      case 50: m.section = m.section == null && !r.merges ? readSection(r, r.enter()) : r.merged(tag, m.section, readSection); break;
       default: r.skip(tag);
     }
   }
@@ -1750,6 +1755,26 @@ function writeReadBlocks(w: DirectWriter, m: Message): void {
   if (m.start != null) w.uint32(24).uint32(m.start);
   if (m.sizeBytes != null) w.uint32(32).uint32(m.sizeBytes);
   if (m.checksumsOnly != null) w.uint32(40).bool(m.checksumsOnly);
+  if (m.section != null) { w.uint32(50).fork(); writeSection(w, m.section); w.ldelim(); }
+}
+function readSection(r: StrictReader, outer: number): Message {
+  const m: Message = { start: 0, sizeBytes: 0, checksum: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.start = r.uint32(); break;
+      case 16: m.sizeBytes = r.uint32(); break;
+      case 26: m.checksum = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeSection(w: DirectWriter, m: Message): void {
+  if (m.start != null) w.uint32(8).uint32(m.start);
+  if (m.sizeBytes != null) w.uint32(16).uint32(m.sizeBytes);
+  if (m.checksum != null) w.uint32(26).string(m.checksum);
 }
 function readBlocks(r: StrictReader, outer: number): Message {
   const m: Message = { blockBytes: 0, content: NO_BYTES, checksums: NO_BYTES, stripe: null };
@@ -6376,6 +6401,7 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   Needed: { read: readNeeded, write: writeNeeded },
   Recheck: { read: readRecheck, write: writeRecheck },
   ReadBlocks: { read: readReadBlocks, write: writeReadBlocks },
+  Section: { read: readSection, write: writeSection },
   Blocks: { read: readBlocks, write: writeBlocks },
   Compare: { read: readCompare, write: writeCompare },
   Answer: { read: readAnswer, write: writeAnswer },

@@ -126,7 +126,7 @@ function addDefaultChecksum(upload: ObjectUpload): void {
 async function storeBody(call: Call, upload: ObjectUpload, plain: Payload["body"]): Promise<{ done: PutResult; etag: string }> {
   const { client, by } = call;
   const { path, payload, attributes } = upload;
-  const size = { sizeHintBytes: payload.sizeBytes, isSizeExact: true };
+  const size = { sizeHintBytes: payload.sizeBytes, isSizeExact: true, isRarelyEdited: true };
   const key = newObjectKey(call);
   const { body, sealed } = storedForm(plain, key);
   const headers = () => sealed(storedHeaders(upload, payload.summary()));
