@@ -8,21 +8,20 @@ import type { NodeNumber } from "../base/ids.ts";
 import { type Code, shardHoldersOf } from "../cluster/capacity/storage.ts";
 import { fittingCode } from "../cluster/capacity/storage-plan.ts";
 import { fileSystemOf, totalSpaceOf } from "../cluster/capacity/total-space.ts";
-import { sharesOf } from "../cluster/capacity/weights.ts";
+import { type SpaceLimit, type UsableSpace, usableSpaceOf } from "../cluster/capacity/usable-space.ts";
 import { hostOf } from "../cluster/map/hosts.ts";
 import { placeable } from "../cluster/map/standing.ts";
 import { superNodesOf, votersOf } from "../cluster/map/supernodes.ts";
 import { accountsOf, machineOf } from "../cluster/membership/machines.ts";
+import { MIB } from "../limits.ts";
 import { failuresTolerated } from "../register/redundancy.ts";
 import { type ClusterMap, NodeState, type NodeStatus, type StatusReply } from "../wire/generated/messages.ts";
 
-export interface Layout {
+export interface Layout extends UsableSpace {
   readonly dataNodes: number;
   readonly fileSystems: number;
   /** What the DataNodes hold, and can still write. */
   readonly rawBytes: number;
-  /** The size of the large files that fit until the first disk is full, including those that are stored. */
-  readonly usableBytes: number;
   /** How many disks may fail, whichever they are, so that all files keep a copy or enough shards. */
   readonly failuresWithoutLoss: number;
   /** How many may fail so that reads, writes and a majority of the SuperNodes continue. */
@@ -34,6 +33,9 @@ export interface Layout {
   /** An erasure code that gives more space, and survives as many failures. */
   readonly moreSpace: (Code & { readonly usableBytes: number }) | null;
 }
+
+/** What the logs of the databases take on a disk once clients write. No DataNode reports it as used. */
+const LOGS_BYTES = 8 * MIB;
 
 type Reports = Pick<StatusReply, "nodes" | "supernodes" | "storage">;
 /** The DataNodes on one file system. */
@@ -53,20 +55,23 @@ export function layoutOf(map: ClusterMap, status: Reports): Layout | undefined {
   // A disk has at least one DataNode, so no more disks may fail than `qdfs status` allows DataNodes to.
   const withoutOutage = Math.min(byMap.withoutOutage, spareShards, failuresTolerated(map, status.storage));
   const ofSuperNodes = superNodeTolerance(map, status, disks);
-  const usableBytes = usableBytesOf(map, disks);
+  const space = usableSpaceOf(map, limitsOf(disks));
   // The placement does not know file systems, so a code could put too many shards on a shared one.
   const code = disks.length === staying.length && !staying.some(({ lacksSimd }) => lacksSimd) ? fittingCode(map) : undefined;
-  const codedBytes = code ? usableBytesOf({ ...map, storage: { ...code, dropCopiesAfterMs: 0, holders: [] } }, disks) : 0;
+  const coded = code && usableSpaceOf({ ...map, storage: { ...code, dropCopiesAfterMs: 0, holders: [] } }, limitsOf(disks));
   return {
     dataNodes: staying.length,
     fileSystems: disks.length,
     rawBytes: sumBy(disks, sizeOf),
-    usableBytes,
+    ...space,
     failuresWithoutLoss: Math.min(byMap.withoutLoss, spareShards),
     failuresWithoutOutage: Math.min(withoutOutage, ofSuperNodes),
     limitedBySuperNodes: ofSuperNodes < withoutOutage,
     limitedByStripes: spareShards < byMap.withoutLoss,
-    moreSpace: code && codedBytes > usableBytes ? { ...code, usableBytes: codedBytes } : null,
+    moreSpace:
+      coded && coded.protectedBytes > space.protectedBytes && coded.usableBytes > space.usableBytes
+        ? { ...code, usableBytes: coded.usableBytes }
+        : null,
   };
 }
 
@@ -79,14 +84,13 @@ function sizeOf(disk: Disk): number {
   return usedBytes + roomBytes;
 }
 
-function usableBytesOf(map: ClusterMap, disks: readonly Disk[]): number {
-  const shares = sharesOf(map);
+function limitsOf(disks: readonly Disk[]): readonly SpaceLimit[] {
   // A DataNode can reach its own --capacity before its file system is full.
-  const limits = [...disks, ...disks.flat().map((report) => [report])].flatMap((disk) => {
-    const share = sumBy(disk, ({ node }) => shares.get(node.number) ?? 0);
-    return share > 0 ? [Math.floor(sizeOf(disk) / share)] : [];
-  });
-  return limits.length === 0 ? 0 : Math.min(...limits);
+  const limited = [...disks, ...disks.flat().map((report) => [report])];
+  return limited.map((disk) => ({
+    nodes: disk.map(({ node }) => node.number),
+    sizeBytes: Math.max(0, sizeOf(disk) - LOGS_BYTES),
+  }));
 }
 
 /** The map names a new code or a new holder at once, but the stored stripes can take days to follow. */

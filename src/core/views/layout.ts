@@ -23,6 +23,9 @@ export function formatLayout(layout: Layout | undefined, context: AdviceContext 
   const limit = layout.limitedBySuperNodes ? ", because too few disks have a running SuperNode" : "";
   const lines = [
     `usable space: about ${space(usableBytes)} of ${formatSize(rawBytes)} on ${formatMany(fileSystems, "file system")}${shared}`,
+    ...(layout.protectedBytes < usableBytes
+      ? [`the first disk is full at about ${formatSize(layout.protectedBytes)}, and files beyond that may lack a copy`]
+      : []),
     `${disks(failuresWithoutLoss)} may fail without loss of data, and ${disks(failuresWithoutOutage)} without an outage${limit}`,
     ...(layout.limitedByStripes
       ? ["more disks may fail once all large files have their full number of spare shards or copies"]

@@ -32,7 +32,7 @@ export function defaultStorage(map: ClusterMap, { nodes }: Pick<StatusReply, "no
   const usableBytesWith = (code: Code): number => {
     const planned = withStorage(map, code);
     const layout = layoutOf(map.weightsBySize ? fitWeights(planned, sizes) : planned, { nodes: heard });
-    return layout !== undefined && (code === COPIES || layout.failuresWithoutLoss >= PARITY) ? layout.usableBytes : 0;
+    return layout !== undefined && (code === COPIES || layout.failuresWithoutLoss >= PARITY) ? layout.protectedBytes : 0;
   };
   const choices = [COPIES, ...codes].map((code) => ({ code, usableBytes: usableBytesWith(code) }));
   return choices.reduce((best, choice) => (choice.usableBytes > best.usableBytes ? choice : best)).code;

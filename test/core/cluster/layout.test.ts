@@ -78,10 +78,23 @@ test.each([
   ["three copies", "abc", {}, 1],
   ["one file system", "aaaa", {}, 1 / 3],
   ["4+2", "abcdef", { code: { k: 4, m: 2 } }, 4],
-  ["4+2 and one small disk", "abcdef", { code: { k: 4, m: 2 }, tib: { a: 0.5 } }, 2],
 ])("the usable space with %s", (_, devices, options, tib) => {
   expect(layout(devices, options).usableBytes / 2 ** 40).toBeCloseTo(tib);
+  expect(formatLayout(layout(devices, options)).join("\n")).not.toContain("first disk");
 });
+
+test.each([
+  ["three copies", "abc", { tib: { a: 0.5 } }, 0.5, 1],
+  ["4+2", "abcdef", { code: { k: 4, m: 2 }, tib: { a: 0.5 } }, 2, 3],
+])(
+  "the usable space with %s includes the copies that fit after a small disk is full",
+  (_, devices, options, protectedTib, tib) => {
+    const figures = layout(devices, options);
+    expect(figures.protectedBytes / 2 ** 40).toBeCloseTo(protectedTib);
+    expect(figures.usableBytes / 2 ** 40).toBeWithin(0.95 * tib, 1.01 * tib);
+    expect(formatLayout(figures).join("\n")).toContain("the first disk is full at about");
+  },
+);
 
 test.each([
   ["abc", {}, undefined],

@@ -13,6 +13,7 @@ import { type ClusterMap, type Node, NodeState } from "../../wire/generated/mess
 import { replicasFor } from "../map/placement.ts";
 import { placeable } from "../map/standing.ts";
 import { withHolders } from "./holders.ts";
+import { shardHoldersOf } from "./storage.ts";
 
 const MIB = 2 ** 20;
 /** The largest weight that a size gives, which is 256 TiB. With its correction, it still fits into 32 bits. */
@@ -96,12 +97,29 @@ function bounded(factor: number, max: number): number {
 
 /** With an erasure code, shards take most of the space, so their holders count instead of the replicas. */
 export function sharesOf(map: ClusterMap): PerNode {
-  const nodes = placeable(map).map((node) => ({ ...node, state: NodeState.UP, held: false }));
-  const partitions = map.partitions.length || PARTITIONS;
-  const { storage, policy } = map;
-  const places = storage
-    ? (withHolders({ ...map, nodes, storage: { ...storage, holders: [] } }).storage?.holders ?? [])
-    : Array.from({ length: partitions }, (_, partition) => replicasFor(nodes, partition, policy.n)).flat();
-  const byNode = Map.groupBy(places, (node) => node);
-  return new Map(nodes.map(({ number }) => [number, (byNode.get(number)?.length ?? 0) / partitions / (storage?.k ?? 1)]));
+  const partitions = map.storage ? plannedHolders(map) : plannedReplicas(map);
+  const byNode = Map.groupBy(partitions.flat(), (node) => node);
+  const shareOf = (node: NodeNumber): number =>
+    (byNode.get(node)?.length ?? 0) / (partitions.length || 1) / (map.storage?.k ?? 1);
+  return new Map(placeable(map).map(({ number }) => [number, shareOf(number)]));
+}
+
+/** The replicas of each partition, once all members are up and nothing moves. */
+export function plannedReplicas(map: ClusterMap): readonly (readonly NodeNumber[])[] {
+  const nodes = steadyMembers(map);
+  return Array.from({ length: map.partitions.length || PARTITIONS }, (_, partition) =>
+    replicasFor(nodes, partition, map.policy.n),
+  );
+}
+
+/** The same for the holders of shards. */
+export function plannedHolders(map: ClusterMap): readonly (readonly NodeNumber[])[] {
+  const planned = map.storage
+    ? withHolders({ ...map, nodes: steadyMembers(map), storage: { ...map.storage, holders: [] } })
+    : map;
+  return map.partitions.map((_, partition) => shardHoldersOf(planned, partition));
+}
+
+function steadyMembers(map: ClusterMap): readonly Node[] {
+  return placeable(map).map((node) => ({ ...node, state: NodeState.UP, held: false }));
 }
