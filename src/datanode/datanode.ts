@@ -38,6 +38,7 @@ import type {
   ScrubReport,
   ScrubRequest,
 } from "../core/wire/generated/messages.ts";
+import { chunkOfShard, isShardName } from "../core/wire/stripe.ts";
 import type { Workers } from "../core/workers/workers.ts";
 import { type AssembledDataNode, assemble, type DataNodeParts } from "./assemble.ts";
 import { checkFollow, checkReinstate } from "./check-request.ts";
@@ -78,7 +79,9 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
         // The shards that other DataNodes send have no owner, and have reserved their space.
         if (owner === "") return await bulk.putChunk(chunk, owner, ...rest);
         const { autoPurge } = this.#parts.garbage;
-        const receipt = await autoPurge.admission.admit(chunk, () => bulk.putChunk(chunk, owner, ...rest));
+        const receipt = await autoPurge.admission.admit(isShardName(chunk) ? chunkOfShard(chunk) : chunk, () =>
+          bulk.putChunk(chunk, owner, ...rest),
+        );
         autoPurge.writes.note(receipt.sizeBytes);
         return receipt;
       },

@@ -51,6 +51,8 @@ export class ChunkPut {
   readonly #abort = new AbortController();
   readonly #startedMs: number;
   readonly #underWay = new Set<NodeNumber>();
+  /** The replicas that have not refused the chunk for lack of space. */
+  readonly #mayHaveRoom: Set<NodeNumber>;
   #heldBack: NodeNumber[];
   #isDurable = false;
   /** Whether a replica has said that it is making room, which takes longer than other failures last. */
@@ -76,6 +78,7 @@ export class ChunkPut {
       this.#end = resolve;
     });
     const replicas = replicasOf(put.configuration);
+    this.#mayHaveRoom = new Set(replicas);
     const responsive = replicas.filter((node) => !stores.lags(node));
     const enough = reaches(put.configuration, writeNeed, new Set(responsive));
     this.#heldBack = enough ? replicas.filter((node) => stores.lags(node)) : [];
@@ -166,12 +169,16 @@ export class ChunkPut {
     this.#tally.no(node, messageOf(error), code);
     this.#awaitsRoom ||= detailsOf(error, "OVERLOADED").isFreeing === true;
     this.#comingSpace ??= detailsOf(error, "STORAGE_FULL").comingSpace;
+    if (code === "STORAGE_FULL") this.#mayHaveRoom.delete(node);
     this.#startHeldBack();
     const retryable = code === "CORRUPT" || (code !== "STORAGE_FULL" && ERRORS[code].retry !== "never");
     return retryable && this.#wanted();
   }
 
   #wanted(): boolean {
+    const { configuration } = this.#put;
+    // Waiting for one replica is useless if the others are full.
+    if (this.#number === configuration.number && !reaches(configuration, writeNeed, this.#mayHaveRoom)) return false;
     const timeoutMs = Math.max(this.#stores.retryTimeoutMs, this.#awaitsRoom ? FREEING_WAIT_MS : 0);
     return !this.#isDurable && !this.#abort.signal.aborted && this.ageMs < timeoutMs;
   }

@@ -99,9 +99,9 @@ export class DroppedChunks {
     this.#scans += 1;
   }
 
-  /** The sizes of the chunks that may be collected by this time (monotonic). */
+  /** The sizes of the chunks that may be collected by this time (monotonic). The rows of a completed upload free nothing. */
   *sizesFreedBy(limitMs: number): Generator<number, undefined> {
-    for (const { dueMs, sizeBytes } of this.#pending.values()) if (dueMs <= limitMs) yield sizeBytes;
+    for (const { dueMs, sizeBytes } of this.#pending.values()) if (dueMs <= limitMs && sizeBytes > 0) yield sizeBytes;
   }
 
   #postpone({ key, rows }: Group, dueMs: number): void {
