@@ -217,6 +217,8 @@ export interface Finding {
   readonly name: string;
   readonly why: string;
   readonly repaired: boolean;
+  /** True if it was not repaired, but nothing needs it any more. */
+  readonly isObsolete?: boolean | undefined;
 }
 
 /** The last pass of a DataNode over its disk, which may still be running. */
@@ -386,7 +388,7 @@ export interface StorageRequest {
   readonly m: number;
   /**
    * How long full copies are kept after their shards are written. A shorter time makes disk snapshots less safe. Default: the
-   * current setting, initially one hour.
+   * current setting, which initially is one hour, or until a disk runs low.
    */
   readonly dropCopiesAfterMs?: number;
   /** Whether clients write shards instead of copies, which is faster. Default: the current setting, initially false. */
@@ -401,6 +403,8 @@ export interface StorageScheme {
   readonly k: number;
   readonly m: number;
   readonly dropCopiesAfterMs: number;
+  /** True if a disk that runs low drops its copies sooner, because nobody has chosen that time. */
+  readonly dropsCopiesForSpace?: boolean | undefined;
   /** Bytes on disks for each byte of a large file. */
   readonly space: number;
   readonly survivesDisks: number;

@@ -38,13 +38,18 @@ export class Maintenance implements Handlers<"scrub" | "repair"> {
     const { files, scrub } = repairs;
     if (start) {
       scrub.force();
-      stripes.audit.again();
+      stripes.audit.force();
+      stripes.retryNow();
       // A repair that has failed may not be needed any more, and its alarm should end with this scrub.
       files.retryNow();
       repairs.chunks.retryNow();
       repairs.antiEntropy.findings.diskIsChecked();
     }
+    await stripes.nameFiles(copyFaults.since(scrub.since));
     const { state, databaseFindings } = scrub;
+    // With a damaged database, the stripes may never be counted.
+    const { untried, incomplete } =
+      databaseFindings.length > 0 ? { untried: stripes.shards.untried, incomplete: undefined } : stripes;
     return {
       pass: state?.pass ?? 0,
       running: state !== undefined && state.finishedAtMs === 0,
@@ -60,9 +65,9 @@ export class Maintenance implements Handlers<"scrub" | "repair"> {
       chunks: state?.chunks ?? 0,
       found: scrub.found + databaseFindings.length,
       repaired: scrub.repaired,
-      unrepaired: copyFaults.openCount + databaseFindings.length,
-      untried: files.untried + repairs.chunks.untried + stripes.shards.untried,
-      findings: [...copyFaults.since(scrub.since).map(plain), ...databaseFindings],
+      unrepaired: copyFaults.openCount + databaseFindings.length + (incomplete?.count ?? 0),
+      untried: files.untried + repairs.chunks.untried + untried,
+      findings: [...copyFaults.since(scrub.since).map(plain), ...databaseFindings, ...(incomplete?.findings ?? [])],
     };
   }
 
@@ -105,6 +110,6 @@ export class Maintenance implements Handlers<"scrub" | "repair"> {
   }
 }
 
-function plain({ what, path, name, why, repaired }: Finding): Finding {
-  return { what, path, name, why, repaired };
+function plain({ what, path, name, why, repaired, isObsolete }: Finding): Finding {
+  return { what, path, name, why, repaired, ...(isObsolete && { isObsolete }) };
 }

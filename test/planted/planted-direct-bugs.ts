@@ -62,6 +62,13 @@ export const DIRECT_BUGS: readonly PlantedBug[] = [
     recipe,
     seed: 56_000_008,
   },
+  {
+    name: "every-writer-trusted",
+    wrong: "the word of any writer spares its stripe the scrub's check (P68)",
+    edits: [writers("caller !== undefined && isTrustedWriter(caller);", "caller !== undefined;")],
+    recipe,
+    seed: 11_000_000,
+  },
 ];
 
 const test = "test/datanode/stripes/direct-shards.test.ts";
@@ -153,6 +160,8 @@ export const DIRECT_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
       "",
       "could not finish",
     ],
+    ["a writer that has not vouched for its shards is trusted (P68)", "isVerified === true && ", "", "drops the marks"],
+    ["a check waits for a replica that trusts the writer (P68)", "!other.stripe?.trusted && ", "", "others trust"],
   ]),
   ...disabledGuards("src/datanode/stripes/shard-fingerprints.ts", FINGERPRINTS_TEST, [
     [

@@ -30,7 +30,7 @@ export const STRIPE_BUGS: readonly PlantedBug[] = [
   {
     name: "copy-dropped-at-once",
     wrong: "a copy is dropped without waiting for the time in the map (P41)",
-    edits: [nextStep("(map.storage?.dropCopiesAfterMs ?? 0) - Math.abs", "-Math.abs")],
+    edits: [nextStep("keptMs - Math.abs", "-Math.abs")],
     recipe: "three-shards",
     seed: 4,
   },
@@ -138,6 +138,20 @@ export const STRIPE_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     wrong: "a copy is dropped whatever the holders say (P41)",
     edits: [steps('if (answers.every((answer) => answer === "held"))', "if (answers.length > 0)")],
     test,
+  },
+  {
+    name: "chosen-drop-time-shortened",
+    wrong: "a low disk drops its copies before the time that the owner has chosen (P41)",
+    edits: [editIn("core/cluster/capacity/storage")(" && !storage.dropTimeIsChosen", "")],
+    test: "test/datanode/stripes/full-store.test.ts",
+    testName: "that the owner has chosen",
+  },
+  {
+    name: "trash-purged-before-copies",
+    wrong: "automatic purging does not count the copies that are about to be dropped (P41, P60)",
+    edits: [editIn("datanode/garbage/auto-purge/shortage")("unreportedBytes + copyBytes", "unreportedBytes")],
+    test: "test/datanode/stripes/full-store.test.ts",
+    testName: "copies that only wait",
   },
   {
     name: "copy-dropped-unread",

@@ -12,7 +12,7 @@ import { typedDuration } from "./typed-values.ts";
 export const storageOptions = {
   dropCopiesAfter: () =>
     Option.String("--drop-copies-after", {
-      description: `AGE keep copies this long after erasure coding; a shorter time makes disk snapshots less safe (default: unchanged, initially ${typedDuration(DROP_COPIES_AFTER_MS)})`,
+      description: `AGE keep copies this long after erasure coding, even on a full disk; a shorter time makes disk snapshots less safe; auto is ${typedDuration(DROP_COPIES_AFTER_MS)}, or until a disk runs low (default: unchanged, initially auto)`,
     }),
   directShards: () =>
     Option.Boolean("--direct-shards", {
@@ -57,11 +57,12 @@ export function parseCode(text: string): Code {
 
 /** @throws QdfsError BAD_USAGE */
 export function storageOf(code: string, { dropCopiesAfter, directShards, acceptRisk }: StorageFlags): SetStorageRequest {
-  const dropCopiesAfterMs = dropCopiesAfter === undefined ? undefined : parseDuration(dropCopiesAfter);
   const request = {
     ...parseCode(code),
     acceptRisk,
-    ...(dropCopiesAfterMs !== undefined && { dropCopiesAfterMs }),
+    ...(dropCopiesAfter === "auto"
+      ? { automaticDropTime: true }
+      : dropCopiesAfter !== undefined && { dropCopiesAfterMs: parseDuration(dropCopiesAfter) }),
     ...(directShards !== undefined && { directShards }),
   };
   validateStorage(request, "BAD_USAGE");

@@ -199,6 +199,14 @@ export function checkStore(name: string, owner: Path, ticket: string | undefined
   else checkChunk("store", [owner], caller);
 }
 
+/**
+ * Whether a writer is believed that its shards are its chunk (P68): a gateway or server that acts for a user, an administrator,
+ * or anybody in an open cluster. Each of them could overwrite the file anyway.
+ */
+export function isTrustedWriter({ grant, proved }: Caller): boolean {
+  return grant === undefined || grant.role === "admin" || Boolean(proved?.owner);
+}
+
 /** Undefined: the token has not expired. */
 export function validateExpiry({ name, untilMs = 0 }: Grant, clock: Clock): string | undefined {
   if (untilMs === 0 || clock.wallMs() <= untilMs) return undefined;

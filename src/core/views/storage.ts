@@ -16,8 +16,14 @@ import type { SetStorageReply, StorageScheme, StorageStatus } from "../wire/gene
 export const DIRECT_SHARDS = "clients write shards directly, and the DataNodes check the parity";
 
 export function schemeRow(scheme: StorageScheme): object {
-  const { k, dropCopiesAfterMs, directShards = false } = scheme;
-  return { code: formatCode(scheme), ...scheme, dropCopiesAfterMs: k === 0 ? null : dropCopiesAfterMs, directShards };
+  const { k, dropCopiesAfterMs, directShards = false, dropsCopiesForSpace = false } = scheme;
+  return {
+    code: formatCode(scheme),
+    ...scheme,
+    dropCopiesAfterMs: k === 0 ? null : dropCopiesAfterMs,
+    directShards,
+    dropsCopiesForSpace,
+  };
 }
 
 /** As in `4+2: large files take 1.5 times their size, and survive the loss of 2 disks or 1 host`. */
@@ -38,19 +44,25 @@ export function formatDropTime(scheme: StorageScheme): readonly string[] {
   const { dropCopiesAfterMs } = scheme;
   const time = dropCopiesAfterMs === 0 ? "as soon as" : `${formatDuration(dropCopiesAfterMs)} after`;
   const period = `copies are dropped ${time} their shards are complete`;
+  if (scheme.dropsCopiesForSpace) return [`${period}, or sooner if a disk runs low`];
   if (dropCopiesAfterMs >= DROP_COPIES_AFTER_MS) return [period];
   const within = dropCopiesAfterMs === 0 ? "at the same moment" : `within ${formatDuration(dropCopiesAfterMs)}`;
   return [
     period,
     `less than an hour weakens snapshots: a snapshot can lose files unless it saves all disks ${within}`,
-    `to protect snapshots again, run: ${shellCommand`qdfs storage set ${formatCode(scheme)} --drop-copies-after 1h`}`,
+    `to protect snapshots again, run: ${shellCommand`qdfs storage set ${formatCode(scheme)} --drop-copies-after auto`}`,
   ];
 }
 
 /** Says how much space the copies that wait for their time will free. Empty if there are none. */
 export function formatWaitingCopies(scheme: StorageScheme, storage: StorageStatus | null | undefined): readonly string[] {
   if (!storage?.droppingBytes || scheme.dropCopiesAfterMs === 0) return [];
-  return [formatComingSpace(scheme, `${formatSize(storage.droppingBytes)} of copies`)];
+  const copies = `${formatSize(storage.droppingBytes)} of copies`;
+  return [
+    scheme.dropsCopiesForSpace
+      ? `${copies} are waiting to be dropped, and their space counts as usable`
+      : formatComingSpace(scheme, copies),
+  ];
 }
 
 /** What an operator should know before the change. `n`: the number of replicas. */

@@ -48,8 +48,8 @@ export function isWritersStripe({ unchecked, chunkDigest, parityChecked }: Strip
 }
 
 /** Whether only the fingerprints of a writer's shards were checked, and the check of P58 is left to the scrub (P68). */
-export function awaitsScrub({ unchecked, parityChecked }: Stripe): boolean {
-  return Boolean(parityChecked && !unchecked);
+export function awaitsScrub({ unchecked, parityChecked, trusted }: Stripe): boolean {
+  return Boolean(parityChecked && !unchecked && !trusted);
 }
 
 /** Whether single shards may be used without the checksum of the whole chunk, as for a range (P58, P68). */

@@ -122,7 +122,7 @@ export class BadCopies {
     if (this.#parts.store.rowsOfChunk(chunk, 1).length === 0) this.#forget(chunk);
     this.#setGivenUp(chunk, this.has(chunk));
     this.#parts.checks.note(chunk);
-    for (const row of lacking) this.#parts.copyFaults.repaired(faultOf(row));
+    for (const row of lacking) this.#parts.copyFaults.obsolete(faultOf(row));
   }
 
   /** Call this when the deletion of a chunk was cancelled. If its copy is bad, it has to be replaced after all. */

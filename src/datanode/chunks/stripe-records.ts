@@ -125,7 +125,10 @@ export class StripeRecords {
   /** Notifies the holders that the chunk's stripe no longer names, so that they can delete their shards. */
   #release(chunk: ChunkId, before: Stripe): void {
     const now = this.of(chunk)?.stripe;
-    for (const [place, node] of before.holders.entries()) {
+    // The holder of an empty place may have a damaged shard, whose alarm ends with its deletion.
+    const wanted = now === undefined && before.holders.includes(NO_HOLDER) ? this.#parts.holders.wantedFor(chunk, before) : [];
+    for (const [place, named] of before.holders.entries()) {
+      const node = named === NO_HOLDER ? (wanted[place] ?? NO_HOLDER) : named;
       if (node === NO_HOLDER || now?.holders[place] === node) continue;
       this.#parts.holders.hint(node, { chunks: [], shards: [shardName(chunk, before, place)] });
     }

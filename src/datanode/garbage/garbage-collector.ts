@@ -8,6 +8,7 @@ import type { ChunkId, Path } from "../../core/base/ids.ts";
 import type { Garbage, Version } from "../../core/wire/generated/messages.ts";
 import { BATCH } from "../../core/workers/batches.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
+import type { ShardCollector } from "../stripes/shard-collector.ts";
 import { AutoPurge } from "./auto-purge/auto-purge.ts";
 import { ExemptBuckets } from "./auto-purge/exemptions.ts";
 import { ReclaimService } from "./auto-purge/reclaim-service.ts";
@@ -28,6 +29,7 @@ export class GarbageCollector {
   readonly strays: StrayCollector;
   readonly #lifecycle: LifecycleCollector;
   readonly #chunks: ChunkStore;
+  readonly #shards: ShardCollector;
   readonly #noTrash: NoTrashCollector;
   readonly #trashIndex: TrashIndex;
   readonly release: ChunkRelease;
@@ -45,6 +47,7 @@ export class GarbageCollector {
     this.#orphans = new ChunkCollector(parts);
     this.strays = new StrayCollector(parts);
     this.#chunks = parts.chunks;
+    this.#shards = parts.stripes.collector;
     const releases = cleanupQueue(parts.workers, "chunk-release", BATCH.itemsMax);
     this.release = new ChunkRelease(parts, this.#orphans, releases);
     const purging = { ...parts, orphans: this.#orphans, tombstones: this.#tombstones, release: this.release };
@@ -84,7 +87,8 @@ export class GarbageCollector {
 
   report(): Garbage {
     const { orphans, unfinished } = this.#orphans.watch;
-    const { collectedCount, collectedBytes } = this.#orphans;
+    const { collectedCount } = this.#orphans;
+    const collectedBytes = this.#orphans.collectedBytes + this.#shards.collectedBytes;
     const { doomed } = this.#chunks;
     return {
       orphanChunks: orphans.chunks,
@@ -117,7 +121,7 @@ export class GarbageCollector {
         "Chunks that were deleted because no file version referred to them.",
         report.collectedChunks,
       ],
-      ["qdfs_collected_bytes_total", "Bytes freed by deleting unreferenced chunks.", report.collectedBytes],
+      ["qdfs_collected_bytes_total", "Bytes freed by deleting unreferenced chunks and shards.", report.collectedBytes],
     ];
   }
 }

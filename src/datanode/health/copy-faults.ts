@@ -16,7 +16,7 @@ const FINDINGS_MAX = 200;
 export interface CopyFault {
   /** The faulty part. "version" means that this replica has an older value than the others, or none. */
   readonly what: "chunk" | "shard" | "content" | "head" | "version";
-  /** The affected file. Empty for a shard, because its holder does not know which files use it. */
+  /** The affected file. Empty for a shard until its holder has asked a replica, which it does for reports. */
   readonly path: Path;
   /** The id of a chunk, the name of a shard, the version of content as in `@3`, or empty. */
   readonly name: string;
@@ -27,7 +27,9 @@ export interface RecordedFault extends CopyFault {
   /** The sequence number of this fault since the process started, beginning at 0. */
   readonly serial: number;
   why: string;
+  path: Path;
   repaired: boolean;
+  isObsolete?: boolean;
 }
 
 type FaultId = Omit<CopyFault, "why">;
@@ -40,6 +42,8 @@ export class CopyFaults {
   /** The number of faults that were found since the process started. */
   foundCount = 0;
   repairedCount = 0;
+  /** The number of faults that are not repaired yet. */
+  openCount = 0;
   /** The number of faults that were only missed writes when they were found. */
   olderCount = 0;
 
@@ -70,32 +74,42 @@ export class CopyFaults {
     const open = this.#open.get(subjectOf(fault)) ?? [];
     const finding = { ...fault, serial: this.foundCount, repaired: false };
     this.foundCount += 1;
+    this.openCount += 1;
     this.#open.set(subjectOf(fault), [...open, finding]);
     this.#findings.push(finding);
     if (this.#findings.length > 2 * FINDINGS_MAX) this.#findings = this.#findings.slice(-FINDINGS_MAX);
     return finding;
   }
 
-  /** Clears a fault, because the copy is repaired or no longer needed. */
+  /** Clears a fault, because the copy is repaired. */
   repaired(fault: FaultId): void {
+    const finding = this.#close(fault);
+    if (finding === undefined) return;
+    finding.repaired = true;
+    this.repairedCount += 1;
+  }
+
+  /** Clears a fault, because the copy is no longer needed. */
+  obsolete(fault: FaultId): void {
+    const finding = this.#close(fault);
+    if (finding !== undefined) finding.isObsolete = true;
+  }
+
+  #close(fault: FaultId): RecordedFault | undefined {
     const subject = subjectOf(fault);
     const open = this.#open.get(subject) ?? [];
     const finding = open.find((other) => isSame(other, fault));
-    if (finding === undefined) return;
+    if (finding === undefined) return undefined;
     if (open.length === 1) this.#open.delete(subject);
     else this.#open.set(subject, open.toSpliced(open.indexOf(finding), 1));
-    finding.repaired = true;
-    this.repairedCount += 1;
+    this.openCount -= 1;
     this.#alarms.clear("corrupt", keyOf(fault));
+    return finding;
   }
 
   /** Call this after a check of the file. It clears all of the file's faults except those in `left` and those of its chunks. */
   checked(path: Path, left: readonly CopyFault[]): void {
     for (const finding of this.ofRegister(path)) if (!left.some((fault) => isSame(fault, finding))) this.repaired(finding);
-  }
-
-  get openCount(): number {
-    return this.foundCount - this.repairedCount;
   }
 
   /** The unrepaired faults of a file's value, head and inline bytes. */

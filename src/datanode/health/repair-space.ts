@@ -11,10 +11,12 @@ import { ENCODING_FREE_BYTES_MIN, encodingRoomBytes, type PendingCopies } from "
 import {
   bytesBeforePurging,
   formatHeadroom,
+  MOVE_MARGINS,
   REPAIR_HEADROOM,
   REPAIR_MARGINS,
   spareBytes,
 } from "../../core/cluster/capacity/headroom.ts";
+import { shortfallBytes } from "../../core/cluster/capacity/keep-free.ts";
 import { moveSparesTrash, shardsSpareTrash, TRASH_COMES_FIRST } from "../../core/cluster/capacity/trash-first.ts";
 import { chunkPartitionOf } from "../../core/cluster/map/map.ts";
 import { standingOf } from "../../core/cluster/map/standing.ts";
@@ -24,7 +26,7 @@ import { roleForChunk } from "../../core/register/holdings.ts";
 import type { ClusterMap, Stripe, Vouch } from "../../core/wire/generated/messages.ts";
 import { shardBytesOf } from "../../core/wire/stripe.ts";
 import type { Alarms } from "./alarms.ts";
-import { diskUsageOf } from "./disk-usage.ts";
+import { diskUsageOf, fileSystemSpaceOf } from "./disk-usage.ts";
 
 const WAITING = `missing copies or shards are not stored here for now: ${formatHeadroom(REPAIR_HEADROOM)}`;
 const POSTPONED = `automatic repair and rebalancing have stopped here: ${TRASH_COMES_FIRST}`;
@@ -71,6 +73,15 @@ export class RepairSpace {
   /** Whether writes of any kind wait for space. */
   get isWaiting(): boolean {
     return this.isExhausted || this.#postponed !== undefined;
+  }
+
+  /** Whether automatic purging, were it on, would begin soon, or has begun. Copies that only wait give way first (P41). */
+  get isLow(): boolean {
+    const { files, maps } = this.#parts;
+    const { autoPurge, keepFreePercent = 0 } = maps.map.policy;
+    const inodes = files.inodes();
+    if (inodes.free < inodeGoalOf(inodes).goal || bytesBeforePurging(diskUsageOf(this.#parts), MOVE_MARGINS) < 0) return true;
+    return Boolean(autoPurge) && shortfallBytes(keepFreePercent, fileSystemSpaceOf(this.#parts)) > 0;
   }
 
   /** Whether a shard from another DataNode, which has reserved its space, may be stored although the disk is full. */

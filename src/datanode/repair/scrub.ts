@@ -2,8 +2,8 @@
  * The scrub reads every stored byte of this node from the disk within a period, and verifies it. Without it, damage to data that
  * nobody reads would go unnoticed until the last good copy is needed. A pass reads the rows of the database in their stored
  * order, then the files of chunks and shards. For the accepted value of each file, it also checks that everything in the head is
- * here. FileRepair and ChunkRepair repair what it finds. Damaged copies are never served. A stripe that a client has written is
- * compared with its chunk's checksum in the first pass that meets it.
+ * here. FileRepair and ChunkRepair repair what it finds. Damaged copies are never served. A stripe of an untrusted writer is
+ * compared with its chunk's checksum in the first pass that meets it (P68).
  *
  * Before that, the database checks its records and indexes (NodeStore.checkStep). That begins by dropping the database
  * from the caches, which would hide a bad sector until the next start.
@@ -90,7 +90,6 @@ export class Scrub {
   /** The counts of CopyFaults when this pass, or this process, began. */
   #foundBefore = 0;
   #repairedBefore = 0;
-  #bytesTotal = 0;
   #savedMs = 0;
   readonly #worker: Worker;
   /** Another pass is due as soon as the current one has ended. */
@@ -123,9 +122,9 @@ export class Scrub {
     return this.#parts.periodMs;
   }
 
-  /** The approximate number of bytes that the current pass will read in total. */
+  /** The approximate number of bytes that the current pass will read in total. It also reads what is stored meanwhile. */
   get bytesTotal(): number {
-    return Math.max(this.#bytesTotal, this.#state?.bytes ?? 0);
+    return Math.max(this.#parts.store.usage().bytes, this.#state?.bytes ?? 0);
   }
 
   /** The serial number of the first fault that this pass has found since the process started. */
@@ -177,7 +176,7 @@ export class Scrub {
     if (this.#worker.isStopped || this.#worker.isRunning) return;
     const state = this.#state;
     if (state === undefined || (state.finishedAtMs > 0 && (this.#isDue(state) || this.#canReadAgain(state)))) this.#begin(false);
-    else if (state.finishedAtMs === 0 && !this.#mayRest(state)) this.#run();
+    else if (state.finishedAtMs === 0 && !this.#mayRest(state)) this.#worker.wake();
   }
 
   /** Whether the store is idle, and the pass is already where its steady rate would take it by the next maintenance run. */
@@ -236,13 +235,8 @@ export class Scrub {
     this.#repairedBefore = copyFaults.repairedCount;
     this.#unread = undefined;
     alarms.clear("unreadable", "");
-    this.#run();
-    return state;
-  }
-
-  #run(): void {
-    this.#bytesTotal = this.#parts.store.usage().bytes;
     this.#worker.wake();
+    return state;
   }
 
   async #pass(): Promise<void> {
@@ -322,7 +316,7 @@ export class Scrub {
   }
 
   get #neededBytesPerSec(): number {
-    return Math.max(SCRUB_RATE_MIN_BYTES, (this.#bytesTotal * 1000) / (this.#parts.periodMs * SCRUB_AIM_SHARE));
+    return Math.max(SCRUB_RATE_MIN_BYTES, (this.bytesTotal * 1000) / (this.#parts.periodMs * SCRUB_AIM_SHARE));
   }
 
   /** Saves the position with the next commit. If the disk is full, only the position is lost. */

@@ -1,7 +1,7 @@
 /** Decides the next step that brings a chunk to the storage form (copies or shards) that the cluster map asks for. Pure. */
 
 import type { ChunkId, NodeNumber } from "../../core/base/ids.ts";
-import { codeFor, isSameCode, shardHoldersOf } from "../../core/cluster/capacity/storage.ts";
+import { codeFor, isSameCode, shardHoldersOf, shortestDropTimeMs } from "../../core/cluster/capacity/storage.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
 import type { StripeRow } from "../../core/datanode-ports.ts";
 import { roleForChunk } from "../../core/register/holdings.ts";
@@ -22,6 +22,8 @@ export interface ChunkState {
   readonly self: NodeNumber;
   readonly wallMs: number;
   readonly isUp: (node: NodeNumber) => boolean;
+  /** Whether this node's disk is running low on space. */
+  readonly isLow: boolean;
 }
 
 export interface NextStep {
@@ -43,7 +45,7 @@ export function nextStep(
   sizeBytes: number,
   row: StripeRow | undefined,
 ): NextStep | undefined {
-  const { map, self, isUp, wallMs } = situation;
+  const { map, self, isUp, isLow, wallMs } = situation;
   const code = codeFor(map, sizeBytes);
   if (row !== undefined && !isSameCode(row.stripe, code)) return { step: "restore-copy", places: [], waitsFor: [], waitMs: 0 };
   if (code === undefined) return undefined;
@@ -78,7 +80,8 @@ export function nextStep(
     return { step: "check", places: [], waitsFor: [...asked].filter((node) => !isUp(node)), waitMs: 0 };
   }
   if (!row.hasCopy) return undefined;
+  const keptMs = isLow ? shortestDropTimeMs(map.storage) : (map.storage?.dropCopiesAfterMs ?? 0);
   // If the wall clock was set back, the size of that jump counts as elapsed time.
-  const waitMs = Math.max(0, (map.storage?.dropCopiesAfterMs ?? 0) - Math.abs(wallMs - row.recordedAtMs));
+  const waitMs = Math.max(0, keptMs - Math.abs(wallMs - row.recordedAtMs));
   return { step: "drop-copy", places: [], waitsFor: wanted.filter((node) => !isUp(node)), waitMs };
 }

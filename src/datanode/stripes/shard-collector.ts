@@ -32,6 +32,7 @@ import type { StripeTiming } from "./stripe-timing.ts";
 
 /** If more shards than this are reported as unneeded, all shards are scanned instead. */
 const HINTS_MAX = 100_000;
+const DRAIN_POLL_MS = 20;
 
 export interface ShardCollectorParts {
   readonly runtime: Runtime;
@@ -49,6 +50,8 @@ export class ShardCollector {
   readonly worker: Worker;
   readonly #rate: RateLimit;
   readonly #hinted = new Set<ShardName>();
+  /** Counts the batches of reported shards. */
+  readonly #batches = { begun: 0, ended: 0 };
   /** Shards that a scan has found unneeded while their writers may still be at work, and when they are looked at again. */
   readonly #spared = new Set<ShardName>();
   #sparedUntilMs = 0;
@@ -88,6 +91,13 @@ export class ShardCollector {
     else for (const shard of shards) this.#hinted.add(shard);
   }
 
+  /** Resolves when the shards that were reported so far have been deleted, or must stay. Later reports cannot delay it for long. */
+  async drain(): Promise<void> {
+    const goal = this.#batches.begun + Math.ceil(this.#hinted.size / SHARDS_ASKED_MAX);
+    this.worker.wake();
+    while (this.#batches.ended < goal && !this.worker.isStopped) await this.worker.pause(DRAIN_POLL_MS);
+  }
+
   /** Schedules a scan of all shards soon, because reports may have been lost or the replicas have changed. */
   lookAgain(): void {
     this.#dueMs = Math.min(this.#dueMs, this.#parts.runtime.clock.monotonicMs() + this.#parts.stripeTiming.recheckMs);
@@ -104,7 +114,10 @@ export class ShardCollector {
     if (this.#hinted.size > 0) {
       const hinted = this.#hinted.values().take(SHARDS_ASKED_MAX).toArray();
       for (const shard of hinted) this.#hinted.delete(shard);
-      await this.#collect(hinted, (shards) => shards);
+      this.#batches.begun += 1;
+      await this.#collect(hinted, (shards) => shards).finally(() => {
+        this.#batches.ended += 1;
+      });
       return true;
     }
     if (this.#after === undefined) {

@@ -46,6 +46,9 @@ export class StripeAudit {
   #routineMs = 0;
   /** The cursor of the running audit of all stripes. Undefined if none is running. */
   #after: ChunkId | undefined;
+  #forced: "due" | "running" | undefined;
+  /** The number of suspect chunks that are being checked. */
+  #checking = 0;
 
   constructor(parts: StripeAuditParts) {
     this.#parts = parts;
@@ -69,22 +72,38 @@ export class StripeAudit {
     this.#dueMs = Math.min(this.#dueMs, this.#parts.runtime.clock.monotonicMs() + afterMs);
   }
 
+  /** Audits all stripes for `qdfs scrub`, which waits until nothing is `untried`. */
+  force(): void {
+    this.#forced = "due";
+    this.again();
+    this.worker.wake();
+  }
+
+  get untried(): number {
+    return this.#hinted.size + this.#checking + (this.#forced === undefined ? 0 : 1);
+  }
+
   /** Checks one batch of suspect chunks, or else one page of the audit of all stripes. Returns false if neither is due. */
   async #step(): Promise<boolean> {
     const { maps, replica, runtime, store, workers } = this.#parts;
     if (this.#hinted.size > 0) {
       const hinted = this.#hinted.values().take(SHARDS_ASKED_MAX).toArray();
       for (const chunk of hinted) this.#hinted.delete(chunk);
+      this.#checking = hinted.length;
       await this.#check(hinted);
+      this.#checking = 0;
       this.worker.advance(hinted.length);
       return true;
     }
     if (this.#after === undefined) {
+      if (this.#forced === "running") this.#forced = undefined;
       const nowMs = runtime.clock.monotonicMs();
       if (nowMs < this.#dueMs && (nowMs < this.#routineMs || !workers.maintenance.isAwake)) return false;
       this.#dueMs = Number.POSITIVE_INFINITY;
       this.#routineMs = nowMs + this.#parts.stripeTiming.auditIntervalMs;
-      if (store.stripesAfter("", 1).length === 0) return false;
+      const isEmpty = store.stripesAfter("", 1).length === 0;
+      this.#forced &&= isEmpty ? undefined : "running";
+      if (isEmpty) return false;
     }
     const page = await replica.readBetweenCommits(() => store.stripesAfter(this.#after ?? "", SHARDS_ASKED_MAX));
     this.#after = page.at(-1)?.chunk;

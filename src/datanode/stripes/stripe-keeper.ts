@@ -33,6 +33,8 @@ const BUSY_SHARE = 0.1;
 const CHECK_PATIENCE_RATIO = 4;
 /** After holders have had no room for this many chunks in a row, all encoding backs off, because each try reads a chunk. */
 const REFUSALS_MAX = 8;
+/** A scrub stops waiting for a rebuild that has failed this often. */
+const REBUILD_TRIES = 3;
 
 export interface StripeKeeperParts extends StripePlannerParts {
   readonly holders: Holders;
@@ -65,7 +67,10 @@ export class StripeKeeper {
       unit: "chunks",
       step: () => this.#round(),
       // Encoding frees space, so it does not yield to clients when the disk is nearly full.
-      busyShare: () => (parts.files.freeBytes() - FREE_BYTES_MIN > diskUsageOf(parts).usedBytes / 4 ? BUSY_SHARE : 1),
+      busyShare: () =>
+        this.#planner?.isHurrying || parts.files.freeBytes() - FREE_BYTES_MIN <= diskUsageOf(parts).usedBytes / 4
+          ? 1
+          : BUSY_SHARE,
       hasClients: parts.hasTransfers,
       remaining: () => this.#planner?.tasks.size ?? 0,
     });
@@ -87,6 +92,15 @@ export class StripeKeeper {
   /** Why erasure coding makes no progress on this node. Empty if nothing blocks it. */
   get waitsFor(): string {
     return this.survey?.waitsFor || this.#failure;
+  }
+
+  /** How many rebuilds may still succeed soon. A survey that is due counts as one, because it may find some. */
+  get untried(): number {
+    const isCounting = this.#planner ? this.survey === undefined || this.isStale : !this.#parts.stripeRecords.isEmpty;
+    const tasks = [...(this.#planner?.tasks.values() ?? [])];
+    const isHopeful = ({ step, failures, retryAtMs }: Task): boolean =>
+      step === "rebuild" && (failures < REBUILD_TRIES || retryAtMs === 0);
+    return Number(isCounting) + tasks.filter(isHopeful).length;
   }
 
   /** A DataNode is back or has more room, so failed steps are tried again now. */
@@ -147,7 +161,7 @@ export class StripeKeeper {
 
   #isDue({ step, isFirst, hasShards, sinceMs, retryAtMs }: Task, isYielding: boolean): boolean {
     const { busyEncodeDelayMs, encodeDelayMs, headStartMs } = this.#parts.stripeTiming;
-    const delayMs = !isDelayed(step) ? 0 : isYielding ? busyEncodeDelayMs : encodeDelayMs;
+    const delayMs = !isDelayed(step) || this.#planner?.isHurrying ? 0 : isYielding ? busyEncodeDelayMs : encodeDelayMs;
     const lagMs = isFirst || hasShards || step === "drop-copy" || step === "restore-copy" ? 0 : headStartMs;
     const roomAtMs = step === "code" && !hasShards ? this.#encodeAtMs : 0;
     return this.#parts.runtime.clock.monotonicMs() >= Math.max(retryAtMs, roomAtMs, sinceMs + delayMs + lagMs);

@@ -8,7 +8,7 @@
 
 import { isOperatingFailure } from "../../core/base/errors.ts";
 import type { ChunkId } from "../../core/base/ids.ts";
-import { roomToKeepBytes } from "../../core/cluster/capacity/storage.ts";
+import { DROP_COPIES_AFTER_MS, dropsCopiesForSpace, roomToKeepBytes } from "../../core/cluster/capacity/storage.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { standingOf } from "../../core/cluster/map/standing.ts";
 import type { ChunkFiles, ChunkRow, NodeStore, NodeWrites } from "../../core/datanode-ports.ts";
@@ -87,6 +87,11 @@ export class StripePlanner {
     return this.#finished?.figures;
   }
 
+  /** Whether copies have to give way now, because the disk was low when the last round began (P41). */
+  get isHurrying(): boolean {
+    return this.#conditions.isLow && dropsCopiesForSpace(this.#conditions.map.storage);
+  }
+
   /** Whether the figures were counted under conditions that no longer hold. */
   get isStale(): boolean {
     const survey = this.#finished;
@@ -97,7 +102,8 @@ export class StripePlanner {
   async advance(shouldPause: () => boolean): Promise<boolean> {
     this.#conditions = this.#currentConditions();
     for (const survey of this.#surveys()) survey.isOutdated ||= survey.conditions.fingerprint !== this.#conditions.fingerprint;
-    for (const chunk of this.tasks.takeDueDrops(this.#nowMs)) this.lookAt(chunk);
+    const skippedMs = this.isHurrying ? DROP_COPIES_AFTER_MS : 0;
+    for (const chunk of this.tasks.takeDueDrops(this.#nowMs + skippedMs)) this.lookAt(chunk);
     if (this.#running === undefined && this.#isSurveyDue()) {
       this.#running = { survey: new StripeSurvey(this.#conditions), tookMs: 0 };
       this.#backlog = undefined;

@@ -70,8 +70,9 @@ export class StripeSteps {
   }
 
   get situation(): ChunkState {
-    const { holders, maps, runtime } = this.#parts;
-    return { map: maps.map, self: maps.self, wallMs: runtime.clock.wallMs(), isUp: (node) => holders.isUp(node) };
+    const { holders, maps, repairSpace, runtime } = this.#parts;
+    const { map, self } = maps;
+    return { map, self, wallMs: runtime.clock.wallMs(), isUp: (node) => holders.isUp(node), isLow: repairSpace.isLow };
   }
 
   /** Takes the next step with a chunk, if there is one that need not wait. @throws QdfsError if it has failed */

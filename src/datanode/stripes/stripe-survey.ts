@@ -7,8 +7,9 @@
 import { type ChunkId, type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { EMPTY_PLACE } from "../../core/cluster/capacity/storage.ts";
 import { chunkPartitionOf, configurationOf, isReplica } from "../../core/cluster/map/map.ts";
+import { isGone } from "../../core/cluster/map/standing.ts";
 import type { StripeRow } from "../../core/datanode-ports.ts";
-import { NodeState, type StorageReport } from "../../core/wire/generated/messages.ts";
+import { type ClusterMap, NodeState, type StorageReport } from "../../core/wire/generated/messages.ts";
 import { NO_HOLDER } from "../../core/wire/stripe.ts";
 import { type ChunkState, type NextStep, nextStep } from "./next-step.ts";
 
@@ -23,7 +24,7 @@ export interface IndexedChunk {
 export interface Conditions extends ChunkState {
   /** Whether the disk has enough free space to turn stripes back into whole copies. */
   readonly hasRoomForCopies: boolean;
-  /** Equal for two conditions that differ only in their time. */
+  /** Equal for two conditions that differ only in their time, or in `isLow`. No figure depends on these. */
   readonly fingerprint: string;
 }
 
@@ -50,16 +51,25 @@ export function assess(conditions: Conditions, { chunk, sizeBytes, recorded }: I
 const NOTHING_COUNTED = {
   copyBytes: 0,
   waitingBytes: 0,
+  encodableBytes: 0,
   droppingBytes: 0,
   codedBytes: 0,
   restoringBytes: 0,
   uncheckedBytes: 0,
   moving: 0,
+  incomplete: 0,
   unreadable: 0,
   unanswered: 0,
 };
 
-export type SurveyFigures = Readonly<typeof NOTHING_COUNTED> & Pick<StorageReport, "mapVersion" | "spares" | "waitsFor">;
+const SAMPLE_MAX = 20;
+
+export interface SurveyFigures
+  extends Readonly<typeof NOTHING_COUNTED>,
+    Pick<StorageReport, "mapVersion" | "spares" | "waitsFor"> {
+  /** Some of the `incomplete` stripes, which have lost a shard or its holder. */
+  readonly incompleteSample: readonly ChunkId[];
+}
 
 export class StripeSurvey {
   readonly conditions: Conditions;
@@ -68,6 +78,7 @@ export class StripeSurvey {
   readonly #spares: number[] = [];
   /** How many chunks wait for each obstacle. */
   readonly #waitsFor = new Map<string, number>();
+  readonly #incompleteSample = new Set<ChunkId>();
   /** Whether the conditions have changed, or the survey has missed a change of the index. Another survey is then needed. */
   isOutdated = false;
 
@@ -79,6 +90,7 @@ export class StripeSurvey {
     const levels = this.#spares.findLastIndex((stripes) => stripes > 0) + 1;
     return {
       ...this.#counts,
+      incompleteSample: [...this.#incompleteSample],
       mapVersion: this.conditions.map.version,
       spares: Array.from({ length: levels }, (_, spare) => this.#spares[spare] ?? 0),
       waitsFor: [...this.#waitsFor]
@@ -98,10 +110,13 @@ export class StripeSurvey {
     };
     for (const what of waitsFor) this.#waitsFor.set(what, this.#sum(this.#waitsFor.get(what), sign));
     if (next?.step === "move" || next?.step === "rebuild") add("moving", 1);
+    if (recorded?.stripe.holders.some((node) => !isPresent(this.conditions.map, node)))
+      this.#countIncomplete(indexed.chunk, sign);
     if (recorded?.stripe.unchecked) add("uncheckedBytes", sizeBytes);
     if (recorded === undefined || spare === undefined) {
       add("copyBytes", sizeBytes);
       if (next !== undefined) add("waitingBytes", sizeBytes);
+      if (next?.step === "code" && waitsFor.length === 0) add("encodableBytes", sizeBytes);
       if (next?.step === "drop-copy" && waitsFor.length === 0) add("droppingBytes", sizeBytes);
       return;
     }
@@ -112,12 +127,22 @@ export class StripeSurvey {
     if (spare < 0 && isReadableByMap(recorded, this.conditions)) add("unanswered", 1);
   }
 
+  #countIncomplete(chunk: ChunkId, sign: 1 | -1): void {
+    this.#counts.incomplete = this.#sum(this.#counts.incomplete, sign);
+    if (sign < 0) this.#incompleteSample.delete(chunk);
+    else if (this.#incompleteSample.size < SAMPLE_MAX) this.#incompleteSample.add(chunk);
+  }
+
   /** A sum below zero shows that a row has changed without a commit, which means that it was damaged. */
   #sum(before: number | undefined, change: number): number {
     const sum = (before ?? 0) + change;
     this.isOutdated ||= sum < 0;
     return Math.max(0, sum);
   }
+}
+
+function isPresent({ nodes }: ClusterMap, holder: NodeNumber): boolean {
+  return nodes.some((node) => node.number === holder && !(isGone(node) && node.state === NodeState.DOWN));
 }
 
 /** Whether k holders still send heartbeats. Under load, a holder may be slow to answer although nothing is wrong with it. */

@@ -3,14 +3,17 @@
  * stripe: which shards it has, and who holds them. As a *holder*, it stores shards for replicas. Without a code, all of it is
  * idle.
  */
-import { isOperatingFailure } from "../../core/base/errors.ts";
-import type { ChunkId } from "../../core/base/ids.ts";
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
+import { ignoreFailure, isOperatingFailure } from "../../core/base/errors.ts";
+import type { ChunkId, NodeNumber } from "../../core/base/ids.ts";
+import { fileOf } from "../../core/base/register-name.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
 import type { ChunkRow } from "../../core/datanode-ports.ts";
+import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { BulkHandler } from "../../core/ports.ts";
-import type { Recheck, StorageReport } from "../../core/wire/generated/messages.ts";
+import type { Finding, Recheck, StorageReport } from "../../core/wire/generated/messages.ts";
 import { chunkOfShard, isShardName, NO_HOLDER } from "../../core/wire/stripe.ts";
-import type { CopyFault, CopyFaults } from "../health/copy-faults.ts";
+import type { CopyFault, CopyFaults, RecordedFault } from "../health/copy-faults.ts";
 import type { LoadMeter } from "../health/load-meter.ts";
 import { ChunkDigests } from "./chunk-digests.ts";
 import { ParityKeys } from "./parity-keys.ts";
@@ -21,6 +24,9 @@ import { StripeKeeper, type StripeKeeperParts } from "./stripe-keeper.ts";
 import { StripeSteps, type StripeStepsParts } from "./stripe-steps.ts";
 import { UploadGate } from "./upload-gate.ts";
 import { WriterStripes } from "./writer-stripes.ts";
+
+/** How long a report waits for the names of the files whose shards are damaged. */
+const NAMING_MS = 1_000;
 
 type AllParts = ShardStoreParts & ShardCollectorParts & StripeStepsParts & StripeKeeperParts & StripeAuditParts;
 export type StripesParts = Omit<
@@ -39,7 +45,7 @@ export class Stripes {
   readonly writers: WriterStripes;
   readonly audit: StripeAudit;
   readonly uploads: UploadGate;
-  readonly #collector: ShardCollector;
+  readonly collector: ShardCollector;
   readonly #keeper: StripeKeeper;
   /** The handler of HTTP transfers. It passes each request to the chunk store or the shard store, depending on the name. */
   readonly bulk: BulkHandler;
@@ -61,7 +67,7 @@ export class Stripes {
     this.parityKeys = parityKeys;
     this.steps = stripeSteps;
     this.audit = new StripeAudit({ ...parts, stripeSteps });
-    this.#collector = new ShardCollector({ ...parts, shards });
+    this.collector = new ShardCollector({ ...parts, shards });
     this.#keeper = new StripeKeeper({ ...parts, stripeSteps, hasTransfers });
     parts.repairSpace.watchPendingCopies(() => this.#keeper.survey);
     this.uploads = new UploadGate({ ...parts, keeper: this.#keeper });
@@ -87,10 +93,10 @@ export class Stripes {
       const chunk = chunkOfShard(shard);
       const replicas = replicasOf(configurationOf(maps.map, chunkPartitionOf(maps.map, chunk)));
       for (const node of replicas) holders.hint(node, { chunks: [chunk], shards: [] });
-      this.#collector.hint([shard]); // perhaps nobody needs it
+      this.collector.hint([shard]); // perhaps nobody needs it
     });
     maps.watch((map, before) => {
-      this.#collector.lookAgain();
+      this.collector.lookAgain();
       // A DataNode may restart too quickly to be missed, or on a copy of its disk (P35).
       const incarnations = new Set(before.nodes.map(({ run }) => run?.id));
       if (map.nodes.some(({ run }) => !incarnations.has(run?.id))) this.audit.again();
@@ -101,20 +107,27 @@ export class Stripes {
   tick(): void {
     const { buffers, chunks, copyFaults, runtime, stripeTiming } = this.#parts;
     buffers.tick();
+    this.uploads.freeingBytes();
     if (chunks.transfers !== this.#transfers) this.#busyUntilMs = runtime.clock.monotonicMs() + stripeTiming.transferBusyMs;
     this.#transfers = chunks.transfers;
-    for (const { worker } of [this.#keeper, this.audit, this.#collector]) if (!worker.isRunning) worker.wake();
+    for (const { worker } of [this.#keeper, this.audit, this.collector]) if (!worker.isRunning) worker.wake();
     for (const [chunk, fault] of this.#reported) {
       if (this.#lacksShards(chunk)) continue;
       this.#reported.delete(chunk);
-      copyFaults.repaired(fault);
+      if (this.#parts.store.rowsOfChunk(chunk, 1).length === 0) copyFaults.obsolete(fault);
+      else copyFaults.repaired(fault);
     }
   }
 
   /** Call this when a DataNode is reachable again. It may have lost shards, and may have missed reports of unneeded ones. */
   peerIsBack(): void {
     this.audit.again();
-    this.#collector.lookAgain();
+    this.collector.lookAgain();
+    this.#keeper.retryNow();
+  }
+
+  /** Tries failed rebuilds again now. */
+  retryNow(): void {
     this.#keeper.retryNow();
   }
 
@@ -122,7 +135,7 @@ export class Stripes {
     this.#keeper.follow(encoded);
     for (const chunk of copies) this.#keeper.worker.track(this.writers.checkAgain(chunk));
     this.audit.hint(chunks);
-    this.#collector.hint(shards);
+    this.collector.hint(shards);
   }
 
   /** For `qdfs repair`: makes the holders verify the shards of a chunk, and replaces damaged or missing ones now. */
@@ -142,6 +155,40 @@ export class Stripes {
       if (!isOperatingFailure(error)) throw error; // the keeper goes on trying
     }
     if (!this.#lacksShards(chunk) && this.#reported.delete(chunk)) copyFaults.repaired(fault);
+  }
+
+  /** How many stripes are being checked, or rebuilt for the first times. A scrub waits for them. */
+  get untried(): number {
+    return this.shards.untried + this.audit.untried + this.#keeper.untried;
+  }
+
+  /** The stripes that have lost shards which are not rebuilt yet, and findings for some of those that no fault names. */
+  get incomplete(): { readonly count: number; readonly findings: readonly Finding[] } {
+    const { incomplete = 0, incompleteSample = [] } = this.#keeper.survey ?? {};
+    const why = "shards of it are not rebuilt yet";
+    const findings = incompleteSample.flatMap((chunk) => {
+      const [row] = this.#reported.has(chunk) ? [] : this.#parts.store.rowsOfChunk(chunk, 1);
+      return row ? [{ what: "chunk", path: row.owner, name: chunk, why, repaired: false }] : [];
+    });
+    return { count: Math.max(0, incomplete - this.#reported.size), findings };
+  }
+
+  /** Asks the replicas which files these damaged shards belong to. A file that none of them names is asked for again next time. */
+  async nameFiles(faults: readonly RecordedFault[]): Promise<void> {
+    const { holders, maps, peers, runtime } = this.#parts;
+    const unnamed = faults.filter(({ what, path, isObsolete }) => what === "shard" && path === "" && !isObsolete);
+    const replicasFor = (shard: string) => replicasOf(configurationOf(maps.map, chunkPartitionOf(maps.map, chunkOfShard(shard))));
+    const ask = async (node: NodeNumber): Promise<void> => {
+      const asked = unnamed.filter(({ name }) => replicasFor(name).includes(node));
+      const reclaim = { ownersOf: asked.map(({ name }) => chunkOfShard(name)) };
+      const answer = await peers.call(node, 0, { reclaim }, QUORUM_TIMEOUT_MS).catch(ignoreFailure);
+      for (const fault of asked) {
+        const owners = answer?.reclaimed?.owners?.filter(({ chunk }) => chunk === chunkOfShard(fault.name)) ?? [];
+        fault.path ||= owners.map(({ owner }) => fileOf(owner)).find((path) => path.startsWith("/")) ?? "";
+      }
+    };
+    const nodes = [...new Set(unnamed.flatMap(({ name }) => replicasFor(name)))].filter((node) => holders.isUp(node));
+    if (nodes.length > 0) await withTimeout(runtime.timers, NAMING_MS, Promise.all(nodes.map(ask)));
   }
 
   #lacksShards(chunk: ChunkId): boolean {
@@ -177,10 +224,10 @@ export class Stripes {
       shards: shards + this.shards.inFlight,
       shardBytes: sizeBytes,
       rebuiltBytes: this.steps.rebuiltBytes,
-      collectedBytes: this.#collector.collectedBytes,
+      collectedBytes: this.collector.collectedBytes,
       stale: this.#keeper.isStale,
-      collecting: this.#collector.isBusy,
-      collectingWaitsFor: [...this.#collector.waitsFor],
+      collecting: this.collector.isBusy,
+      collectingWaitsFor: [...this.collector.waitsFor],
     };
   }
 }

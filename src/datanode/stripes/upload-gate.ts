@@ -1,33 +1,40 @@
 /**
  * Admits clients' chunks and shards to a disk that is nearly full. The periodic check of the disk is too slow for a fast upload,
  * which would take the space that the store needs to encode its way out. A writer waits while encoding is freeing space. If the
- * space comes only after the waiting period (P41), the writer is refused, and is told so.
+ * space comes only after a waiting period that the owner has chosen (P41), the writer is refused, and is told so.
  */
 
 import { codeOf, QdfsError, withDetails } from "../../core/base/errors.ts";
 import { codeFreesSpace, formatComingSpace } from "../../core/cluster/capacity/coming-space.ts";
+import { shortestDropTimeMs } from "../../core/cluster/capacity/storage.ts";
 import type { ChunkFiles } from "../../core/datanode-ports.ts";
 import { FREE_BYTES_MIN } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { NO_ROOM } from "../health/alarms.ts";
+import type { RepairSpace } from "../health/repair-space.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { StripeKeeper } from "./stripe-keeper.ts";
 
 /** Writers wait for encoding if the waiting period is shorter than this, and a copy was dropped within this time. */
 const PATIENCE_MS = 15_000;
+/** The latter time if steps have failed, or are blocked. A holder that has no room may still be freeing some. */
+const BLOCKED_PATIENCE_MS = 5_000;
+/** The periodic check of the disk notices freed space within this time. */
+const NOTICED_MS = 1_000;
 
 export interface UploadGateParts {
   readonly runtime: Runtime;
   readonly files: ChunkFiles;
   readonly maps: AdoptedMap;
   readonly keeper: StripeKeeper;
+  readonly repairSpace: RepairSpace;
 }
 
 export class UploadGate {
   readonly #parts: UploadGateParts;
   #inFlight = 0;
-  /** Since when writers have waited for encoding, monotonic. */
-  #waitingSinceMs: number | undefined;
+  /** Since when the disk has been low, and has had copies to drop (monotonic). */
+  #freeingSinceMs: number | undefined;
 
   constructor(parts: UploadGateParts) {
     this.#parts = parts;
@@ -39,7 +46,7 @@ export class UploadGate {
     const { survey, waitsFor } = this.#parts.keeper;
     if (!map.storage || !survey?.waitingBytes || !codeFreesSpace(map, self)) return undefined;
     // A node that has yet to encode its first chunk names the waiting period too, because encoding alone frees nothing.
-    if (map.storage.dropCopiesAfterMs > 0 && (survey.droppingBytes > 0 || waitsFor === ""))
+    if (shortestDropTimeMs(map.storage) > 0 && (survey.droppingBytes > 0 || waitsFor === ""))
       return formatComingSpace(map.storage, "once a file is encoded, its copies");
     return waitsFor === ""
       ? "space is coming: large files are being encoded, and `qdfs storage` shows the progress"
@@ -60,9 +67,7 @@ export class UploadGate {
     }
     this.#inFlight += 1;
     try {
-      const result = await write();
-      this.#waitingSinceMs = undefined;
-      return result;
+      return await write();
     } catch (error) {
       throw codeOf(error) === "STORAGE_FULL" ? this.#refusal(error) : error;
     } finally {
@@ -72,16 +77,29 @@ export class UploadGate {
 
   /** The error that makes a writer try again, instead of STORAGE_FULL. Undefined unless encoding is about to free space. */
   askToWait(): QdfsError | undefined {
-    const { keeper, maps, runtime } = this.#parts;
-    if (this.comingSpace === undefined || (maps.map.storage?.dropCopiesAfterMs ?? 0) >= PATIENCE_MS) return undefined;
-    const nowMs = runtime.clock.monotonicMs();
-    this.#waitingSinceMs ??= nowMs;
-    if (nowMs - Math.max(this.#waitingSinceMs, keeper.droppedAtMs) >= PATIENCE_MS) return undefined;
+    const { keeper, runtime } = this.#parts;
+    if (this.freeingBytes() === 0 && runtime.clock.monotonicMs() - keeper.droppedAtMs >= NOTICED_MS) return undefined;
     return new QdfsError("OVERLOADED", "the disk is full until more files are encoded", { isFreeing: true });
+  }
+
+  /**
+   * The size of the copies that this low disk is about to drop. The shards that replace them take back a part of that. Call this
+   * regularly, because copies count only while the work on them makes progress.
+   */
+  freeingBytes(): number {
+    const { keeper, maps, repairSpace, runtime } = this.#parts;
+    const { encodableBytes = 0, droppingBytes = 0 } = keeper.survey ?? {};
+    const keptMs = shortestDropTimeMs(maps.map.storage);
+    const isHurrying = encodableBytes + droppingBytes > 0 && keptMs < PATIENCE_MS && repairSpace.isLow;
+    const sizeBytes = isHurrying ? droppingBytes + (codeFreesSpace(maps.map, maps.self) ? encodableBytes : 0) : 0;
+    const nowMs = runtime.clock.monotonicMs();
+    this.#freeingSinceMs = sizeBytes === 0 ? undefined : (this.#freeingSinceMs ?? nowMs);
+    const stalledMs = nowMs - Math.max(this.#freeingSinceMs ?? nowMs, keeper.droppedAtMs) - keptMs;
+    return stalledMs < (keeper.waitsFor === "" ? PATIENCE_MS : BLOCKED_PATIENCE_MS) ? sizeBytes : 0;
   }
 
   #refusal(error: unknown): unknown {
     const { comingSpace } = this;
-    return comingSpace === undefined ? error : (this.askToWait() ?? withDetails(error, { comingSpace }));
+    return this.askToWait() ?? (comingSpace === undefined ? error : withDetails(error, { comingSpace }));
   }
 }

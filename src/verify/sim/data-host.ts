@@ -90,7 +90,7 @@ export async function dataNodeOn(boot: DataNodeBoot): Promise<DataNode> {
     countKey: countKeyOn(disk.diskId),
     version,
     capacityBytes: CAPACITY_BYTES,
-    scrubPeriodMs: boot.repairedBy === "comparing" ? Number.POSITIVE_INFINITY : scrubPeriodMs,
+    scrubPeriodMs: boot.repairedBy === "comparing" ? Number.MAX_SAFE_INTEGER : scrubPeriodMs,
     rebalanceBytesPerSec: boot.rebalanceBytesPerSec,
     stripesSpeed: coding?.speed,
     onFatal,

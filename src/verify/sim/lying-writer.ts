@@ -28,6 +28,11 @@ export type Lie = (typeof LIES)[number];
 
 export const LIARS_FILE = "/liar";
 
+/** Half of the uploads count as those of a client with a writer's token, whose word does not replace a check (P68). */
+export function hasUntrustedWriter(chunk: ChunkId): boolean {
+  return chunk < "8";
+}
+
 export interface LyingWriterPorts {
   readonly random: Random;
   readonly bulk: BulkClient;

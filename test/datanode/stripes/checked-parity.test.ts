@@ -1,8 +1,9 @@
 /** Parity that is checked by fingerprints before the acknowledgement (P68), in a simulated cluster without random faults. */
-import { afterEach, beforeAll, expect, spyOn, test } from "bun:test";
+import { afterEach, beforeAll, beforeEach, expect, spyOn, test } from "bun:test";
 import { ChunkChooser } from "../../../src/client/chunks/chunk-chooser.ts";
 import { ChunkStores } from "../../../src/client/chunks/chunk-stores.ts";
 import type { Client } from "../../../src/client/client.ts";
+import * as access from "../../../src/core/access/table.ts";
 import { checksumOf, sha256, warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
 import * as reedSolomon from "../../../src/core/erasure/reed-solomon.ts";
@@ -17,6 +18,13 @@ let cluster: MemoryCluster;
 let client: Client;
 beforeAll(() => warmUpChecksums(8));
 afterEach(() => expect(cluster.fatal).toEqual([]));
+
+/** The cluster is open, but its client counts as one with a writer's token, unless a test restores this. */
+let distrust: { mockRestore(): void };
+beforeEach(() => {
+  distrust = spyOn(access, "isTrustedWriter").mockReturnValue(false);
+});
+afterEach(() => distrust.mockRestore());
 
 /** Only the test begins a scrub. */
 async function start() {
@@ -136,10 +144,13 @@ test.each(["wrong-parity", "claims-checked", "short-shard", "withheld-shard"])(
 );
 
 test("a replica drops the marks that a writer has put on its stripe", async () => {
+  distrust.mockRestore();
   await start();
   const writer = liar();
   const written = writer.encode();
-  await cluster.until(writer.write({ ...written, stripe: { ...written.stripe, chunkDigest: written.stripe.digest } }));
+  const marks = { chunkDigest: written.stripe.digest, trusted: true };
+  await cluster.until(writer.write({ ...written, stripe: { ...written.stripe, ...marks } }));
+  expect(states()).toEqual(thrice("awaits the scrub"));
   expect(stripes().map(({ stripe }) => stripe.chunkDigest ?? "")).toEqual(thrice(""));
 });
 
@@ -195,6 +206,51 @@ test("in the first scrub, one replica compares the stripe with the chunk's check
   expect(scrubbedBytes()).toEqual(first); // the check does not slow the pass down to the rate for the node's own bytes
   expect(stripes().map(({ stripe }) => stripe.chunkDigest)).toEqual(thrice(sha256(BYTES)));
   expect(opened.flatMap(({ mock }) => mock.calls).length).toBe(2);
+});
+
+test("the first scrub of a trusted writer's stripe reads each shard once, like a later one", async () => {
+  distrust.mockRestore();
+  await start();
+  await put();
+  expect(states()).toEqual(thrice("checked"));
+  const reads = countReads();
+  const opened = cluster.members.map(({ node }) => spyOn(node.stripes.shards, "open"));
+  scrub();
+  expect([reads(), opened.flatMap(({ mock }) => mock.calls)]).toEqual([4, []]);
+});
+
+test("gateways, administrators and the callers of an open cluster are trusted writers, and other tokens are not", async () => {
+  distrust.mockRestore();
+  await start();
+  const isTrusted = (role, owner = "") =>
+    access.isTrustedWriter({
+      address: "",
+      node: 0,
+      grant: role && { name: "a", role, prefixes: ["/"] },
+      proved: { keyId: "k", owner },
+    });
+  expect([isTrusted(undefined), isTrusted("admin"), isTrusted("writer", "an-s3-key")]).toEqual(thrice(true));
+  expect([isTrusted("writer"), isTrusted("editor")]).toEqual([false, false]);
+});
+
+test("a replica checks a stripe itself if it has doubts, although the others trust the writer", async () => {
+  distrust.mockRestore();
+  await start();
+  await put();
+  const [{ chunk }] = stripes();
+  const last = cluster.member(new LyingWriter(cluster.rawClient("liar"), cluster.map, chunk).replicas[2]);
+  const recorded = last.store.stripeOf(chunk);
+  await cluster.until(
+    last.store.commit({
+      accepts: [],
+      trims: [],
+      chunks: [],
+      droppedChunks: [],
+      stripes: [{ ...recorded, stripe: { ...recorded.stripe, trusted: false } }],
+    }),
+  );
+  scrub([last]);
+  expect(last.store.stripeOf(chunk).stripe.chunkDigest).toBe(sha256(BYTES));
 });
 
 test("a check that the scrub could not finish counts as unchecked, and ends when the DataNode is back", async () => {

@@ -24,11 +24,11 @@ const shards = () => names().filter(isShardName).length;
 const put = (path: string, sizeBytes: number) => cluster.until(client.put(path, someBytes(sizeBytes, 2)));
 const refusalOf = (sizeBytes: number) => put("/refused", sizeBytes).catch((error) => error);
 const storage = async () => (await cluster.until(client.status())).storage;
-const setCode = (dropCopiesAfterMs: number, k = 4, m = 2) =>
+const setCode = (dropCopiesAfterMs: number | undefined, k = 4, m = 2) =>
   cluster.until(client.setStorage({ k, m, dropCopiesAfterMs, acceptRisk: true }));
 
-async function start(nodes: number) {
-  cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes });
+async function start(nodes: number, shape = {}) {
+  cluster = new MemoryCluster({ n: 3, w: 2, r: 2, nodes, ...shape });
   client = await cluster.client();
   await cluster.until(client.put("/f", BYTES));
   cluster.runtime.advance(1_000);
@@ -55,7 +55,7 @@ test("a full store encodes its way out, keeps every copy for the waiting period,
   for (const sizeBytes of [2 * CHUNK_BYTES, 100]) {
     const { code, message } = await refusalOf(sizeBytes);
     expect(code).toBe("STORAGE_FULL");
-    expect(message).toMatch(/space is coming: .* within 25\.0 s.*`qdfs storage set 4\+2 --drop-copies-after 0s`.*snapshots/);
+    expect(message).toMatch(/space is coming: .* within 25\.0 s.*`qdfs storage set 4\+2 --drop-copies-after auto`.*snapshots/);
   }
   cluster.runtime.advance(dueMs - cluster.runtime.clock.monotonicMs());
   expect(copies()).toBe(3 * CHUNKS);
@@ -74,7 +74,7 @@ test.each([2 * CHUNK_BYTES, 100])("a refused put of %d bytes names the waiting p
   cluster.runtime.advance(1_000);
   const { message } = await refusalOf(sizeBytes);
   expect(shards()).toBe(0);
-  expect(message).toMatch(/space is coming: .* within 1 h.*`qdfs storage set 4\+2 --drop-copies-after 0s`/);
+  expect(message).toMatch(/space is coming: .* within 1 h.*`qdfs storage set 4\+2 --drop-copies-after auto`/);
 });
 
 // The smallest disk holds 44 copies. That is room for one shard of 176 chunks, and so for 56 new ones.
@@ -83,6 +83,61 @@ test.each([56 * CHUNK_BYTES, 100])("without a waiting period, a put of %d bytes 
   await setCode(0);
   cluster.runtime.advance(1_000);
   expect((await put("/new", sizeBytes)).path).toBe("/new");
+});
+
+/** Three disks with 2+1, on which all copies wait for their hour. One file is in the trash, and is old enough to be purged. */
+async function startWaiting(dropCopiesAfterMs: number | undefined) {
+  await start(3, { autoPurge: true });
+  await put("/deleted", 10 * CHUNK_BYTES);
+  await cluster.until(client.remove("/deleted"));
+  await setCode(dropCopiesAfterMs, 2, 1);
+  cluster.runtime.advance(60_000);
+  expect([copies(), shards()]).toEqual([3 * (CHUNKS + 10), 3 * (CHUNKS + 10)]);
+  leaveFree(FREE_BYTES_MIN - 1);
+}
+const isInTrash = () =>
+  cluster.until(
+    client.read("/deleted", { version: 1 }).then(
+      () => true,
+      () => false,
+    ),
+  );
+
+test("copies that only wait are dropped before a put is refused, and before any trash is purged", async () => {
+  await startWaiting(undefined);
+  await put("/new", 20 * CHUNK_BYTES);
+  cluster.runtime.advance(60_000);
+  expect(await isInTrash()).toBe(true);
+  expect((await cluster.until(client.read("/f"))).bytes).toEqual(BYTES);
+});
+
+test("an hour that the owner has chosen is not shortened, until the owner returns to the default", async () => {
+  await startWaiting(3_600_000);
+  cluster.runtime.advance(60_000);
+  expect([copies(), await isInTrash()]).toEqual([3 * CHUNKS, false]);
+  await cluster.until(client.setStorage({ k: 2, m: 1, automaticDropTime: true, acceptRisk: true }));
+  cluster.runtime.advance(10_000);
+  expect(copies()).toBeLessThan(3 * CHUNKS);
+});
+
+test("a put is refused within ten seconds if the waiting copies cannot be encoded", async () => {
+  await startFull();
+  leaveFree(ENCODING_FREE_BYTES_MIN, disks().slice(0, 1));
+  await setCode(undefined);
+  const beganMs = cluster.runtime.clock.monotonicMs();
+  expect((await refusalOf(2 * CHUNK_BYTES)).code).toBe("STORAGE_FULL");
+  expect(cluster.runtime.clock.monotonicMs() - beganMs).toBeLessThan(10_000);
+});
+
+test("a put does not wait for the rows of a completed multipart upload, which free nothing", async () => {
+  await start(3, { autoPurge: true });
+  const upload = await cluster.until(client.uploads.begin("/b/parts", {}, "test"));
+  const part = await cluster.until(client.uploads.put(upload, 1, someBytes(CHUNK_BYTES, 3), { headers: () => ({}), by: "test" }));
+  await cluster.until(client.uploads.complete(upload, [part], {}, { by: "test" }));
+  leaveFree(FREE_BYTES_MIN + 2 * CHUNK_BYTES);
+  const beganMs = cluster.runtime.clock.monotonicMs();
+  await put("/new", CHUNK_BYTES);
+  expect(cluster.runtime.clock.monotonicMs() - beganMs).toBeLessThan(10_000);
 });
 
 test("a refused put can be resumed as soon as the disks take new puts, although they take no repairs", async () => {

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { mountSmallDisk } from "../../../src/verify/chaos/processes/small-disk.ts";
-import { bytesOf, scratch, startCluster } from "../../support/harness.ts";
+import { bytesOf, scratch, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 
 const MIB = 2 ** 20;
@@ -13,7 +13,7 @@ const DISK_BYTES = 1_100 * MIB;
 const FILE_BYTES = 64 * MIB;
 
 test.if(LONG)(
-  "a full store of six disks reaches 60 % of its raw space after `storage set 4+2`, by following the messages",
+  "a full store of six disks reaches 60 % of its raw space after `storage set 4+2`, without waiting for the hour",
   async () => {
     await using stack = new AsyncDisposableStack();
     const dir = stack.use(scratch());
@@ -43,17 +43,7 @@ test.if(LONG)(
     expect(await fill()).toContain("STORAGE_FULL");
     expect(share()).toBeWithin(0.25, 0.34);
     await cluster.ok(["storage", "set", "4+2"]);
-    let shown = "";
-    for (let tries = 0; tries < 20 && !shown.includes("space is coming"); tries += 1) {
-      await Bun.sleep(5_000);
-      shown = (await cluster.run(["storage"])).stdout.toString();
-    }
-    const adviceIn = (text: string) => /space is coming: .* run `qdfs (.*?)`/.exec(text)?.[1];
-    expect(adviceIn(shown)).toBeString();
-    const refusal = await fill();
-    expect(adviceIn(refusal), refusal).toBe(adviceIn(shown));
-
-    await cluster.ok(adviceIn(shown).split(" "));
+    await until(async () => (await cluster.run(["storage"])).stdout.includes("to be coded"), "the copies are counted");
     expect(await fill()).toBe("");
     for (const file of [0, files - 1]) {
       await cluster.ok(["get", `/${file}`, `${copy}${file}`]);

@@ -96,6 +96,8 @@ export class PurgeCommand extends ClientCommand {
         )
         .finally(() => progress.stop());
       const lines = [`${typedName(path)}: ${formatPurged(purged, kinds, dryRun)}`, ...formatLeft(purged, path, uploads)];
+      if (client.map.storage && purged.absent.length > 0)
+        lines.push("shards stay on the other disks, too, until the missing DataNodes return or are replaced");
       output.row({ path, dryRun, ...purged }, lines.join("\n"));
       requirePurged(purged);
       if (looksLikePattern(this.file))

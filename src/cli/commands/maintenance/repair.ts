@@ -158,7 +158,7 @@ export function worseFor(worst: QdfsError | undefined, repair: NodeRepair, { nod
   const { node, unrepaired, failure, findings } = repair;
   if (failure !== undefined) return worseOf(worst, nodeUnreachable(node, failure));
   if (unrepaired.length === 0) return worst;
-  const example = findings.find(({ repaired }) => !repaired);
+  const example = findings.find(({ repaired, isObsolete }) => !repaired && !isObsolete);
   const words = example === undefined ? `its copies of ${unrepaired.join(", ")} are not repaired yet` : formatFinding(example);
   const why = nodes.some(({ number, full }) => full && nodeName(number) === node) ? "; its disk is full" : "";
   return worseOf(worst, new QdfsError("CORRUPT", `${node}: ${words}${why}; it keeps trying`, { node, unrepaired }));

@@ -23,8 +23,8 @@ export class ScrubCommand extends ClientCommand {
       background pass that each DataNode makes once per --scrub-period. Corrupt copies are quarantined, and corrupt and missing
       copies are fetched again from other replicas.
 
-      --until-done returns when everything has been read and all bad copies are repaired. The exit code is 9 if something could
-      not be repaired.
+      --until-done returns when everything has been read and all bad copies are repaired, and all lost shards are rebuilt.
+      The exit code is 9 if something could not be repaired.
     `,
     examples: [
       ["All DataNodes, in the background", "$0 scrub"],
@@ -70,8 +70,8 @@ export class ScrubCommand extends ClientCommand {
     const latest = new Map(begun.map((scrub) => [scrub.node, scrub]));
     const left = begun.reduce((sum, { bytes, bytesTotal }) => sum + bytesTotal - bytes, 0);
     const progress = startProgress(output, "verified", "bytes", left);
-    try {
-      return await Promise.all(
+    const allEnds = (): Promise<readonly NodeScrub[]> =>
+      Promise.all(
         nodes.map((node, at) =>
           endOf(client, node, begun[at]?.pass ?? 0, (scrub) => {
             progress.advance(scrub.bytes - (latest.get(scrub.node)?.bytes ?? 0));
@@ -79,6 +79,10 @@ export class ScrubCommand extends ClientCommand {
           }),
         ),
       );
+    try {
+      await allEnds();
+      // A shard is rebuilt by other DataNodes than its holder, so those that ended early may have had work since.
+      return await allEnds();
     } finally {
       progress.stop();
     }
@@ -102,7 +106,7 @@ async function endOf(client: Client, node: NodeNumber, pass: number, show: (scru
 }
 
 function unrepaired({ node, unrepaired: count, findings }: NodeScrub): QdfsError {
-  const example = findings.find(({ repaired }) => !repaired);
+  const example = findings.find(({ repaired, isObsolete }) => !repaired && !isObsolete);
   const words = example === undefined ? "" : `, for example ${formatFinding(example)}`;
   return new QdfsError("CORRUPT", `${node}: ${formatCount(count)} bad or missing copies could not be repaired yet${words}`, {
     node,

@@ -8,7 +8,7 @@ import { FREE_BYTES_MIN } from "../../limits.ts";
 import type { ClusterMap } from "../../wire/generated/messages.ts";
 import { isReplica } from "../map/map.ts";
 import { type DiskUsage, ENCODING_HEADROOM, spareBytes } from "./headroom.ts";
-import { type Code, formatCode } from "./storage.ts";
+import { type Code, formatCode, shortestDropTimeMs } from "./storage.ts";
 
 /** Encoding never takes this last part of a disk, because the database needs it to record that copies were dropped. */
 export const ENCODING_FREE_BYTES_MIN = FREE_BYTES_MIN / 4;
@@ -33,7 +33,7 @@ export function codeFreesSpace({ storage, partitions }: ClusterMap, node: NodeNu
  */
 export function encodingRoomBytes(map: ClusterMap, node: NodeNumber, usage: DiskUsage, pending: PendingCopies): number {
   const writableBytes = usage.freeBytes - FREE_BYTES_MIN;
-  const dropsAtOnce = map.storage?.dropCopiesAfterMs === 0;
+  const dropsAtOnce = shortestDropTimeMs(map.storage) === 0;
   const enoughBytes = Math.max(2 * writableBytes, Math.min(FREE_BYTES_MIN, usage.usedBytes / 8));
   if ((dropsAtOnce || pending.droppingBytes <= enoughBytes) && codeFreesSpace(map, node))
     return writableBytes + Math.min(pending.waitingBytes, FREE_BYTES_MIN - ENCODING_FREE_BYTES_MIN);
@@ -43,8 +43,8 @@ export function encodingRoomBytes(map: ClusterMap, node: NodeNumber, usage: Disk
 /** Says when the copies that wait for their time are dropped, and how to get their space sooner. `copies` names them. */
 export function formatComingSpace(storage: Code & { readonly dropCopiesAfterMs: number }, copies: string): string {
   const when = `space is coming: ${copies} will be dropped within ${formatDuration(storage.dropCopiesAfterMs)}`;
-  const command = shellCommand`qdfs storage set ${formatCode(storage)} --drop-copies-after 0s`;
-  return `${when}. To get it sooner, run \`${command}\`, and take no disk snapshots until you have set that time back`;
+  const command = shellCommand`qdfs storage set ${formatCode(storage)} --drop-copies-after auto`;
+  return `${when}. To drop them as soon as a disk needs their space, run \`${command}\`, and take no disk snapshots meanwhile`;
 }
 
 /** Adds a DataNode's advice to the message of STORAGE_FULL, because S3 clients see nothing but the message. */

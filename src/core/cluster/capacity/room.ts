@@ -25,7 +25,7 @@ import {
   spareBytes,
 } from "./headroom.ts";
 import { withHolders } from "./holders.ts";
-import { isSameCode } from "./storage.ts";
+import { isSameCode, shortestDropTimeMs } from "./storage.ts";
 import { fileSystemOf } from "./total-space.ts";
 
 export type DiskReport = Pick<
@@ -139,7 +139,7 @@ export function growthByRecoding(map: ClusterMap, target: ClusterMap, chunkBytes
   return (report) => {
     const copyBytes = replicas(report) * partitionBytes;
     const shardBytes = to ? (places(report) * partitionBytes) / to.k : 0;
-    const keptBytes = to?.dropCopiesAfterMs === 0 ? 0 : copyBytes;
+    const keptBytes = to && shortestDropTimeMs(to) === 0 ? 0 : copyBytes;
     return keptBytes + shardBytes - (from ? (report.shardBytes ?? 0) : copyBytes);
   };
 }

@@ -6,7 +6,7 @@
 import type { NodeNumber } from "../../base/ids.ts";
 import { formatMany, formatSize } from "../../base/units.ts";
 import { KIB, LOW_SPACE_BYTES } from "../../limits.ts";
-import type { ClusterMap, Policy, StorageStatus, Stripe } from "../../wire/generated/messages.ts";
+import type { ClusterMap, Policy, Storage, StorageStatus, Stripe } from "../../wire/generated/messages.ts";
 import { NO_HOLDER } from "../../wire/stripe.ts";
 import { countHosts } from "../map/placement.ts";
 
@@ -14,6 +14,16 @@ export type Code = Pick<Stripe, "k" | "m">;
 
 /** How long a replica keeps its copy beside a complete stripe, unless the operator says otherwise (P41). */
 export const DROP_COPIES_AFTER_MS = 3_600_000;
+
+/** Whether a disk that runs low drops its copies at once (P41). A time other than the default is always the owner's choice. */
+export function dropsCopiesForSpace(storage: Storage | null | undefined): boolean {
+  return storage?.dropCopiesAfterMs === DROP_COPIES_AFTER_MS && !storage.dropTimeIsChosen;
+}
+
+/** How long a disk that runs low keeps its copies beside complete stripes. */
+export function shortestDropTimeMs(storage: Storage | null | undefined): number {
+  return dropsCopiesForSpace(storage) ? 0 : (storage?.dropCopiesAfterMs ?? 0);
+}
 
 /** The text that tells operators how a DataNode that is down limits erasure coding (P40, P42). */
 export const DOWN_NODE_LIMIT =

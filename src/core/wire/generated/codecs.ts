@@ -1441,7 +1441,7 @@ function writeChunkAt(w: DirectWriter, m: Message): void {
   if (m.checksum != null) w.uint32(26).string(m.checksum);
 }
 function readStripe(r: StrictReader, outer: number): Message {
-  const m: Message = { k: 0, m: 0, sizeBytes: 0, checksum: "", digest: "", checksums: [], holders: [], unchecked: false, chunkDigest: "", parityChecked: false, sectionBytes: 0, sectionChecksums: NO_BYTES };
+  const m: Message = { k: 0, m: 0, sizeBytes: 0, checksum: "", digest: "", checksums: [], holders: [], unchecked: false, chunkDigest: "", parityChecked: false, sectionBytes: 0, sectionChecksums: NO_BYTES, trusted: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -1457,6 +1457,7 @@ function readStripe(r: StrictReader, outer: number): Message {
       case 80: m.parityChecked = r.bool(); break;
       case 88: m.sectionBytes = r.uint32(); break;
       case 98: m.sectionChecksums = r.bytes(); break;
+      case 104: m.trusted = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -1476,6 +1477,7 @@ function writeStripe(w: DirectWriter, m: Message): void {
   if (m.parityChecked != null) w.uint32(80).bool(m.parityChecked);
   if (m.sectionBytes != null) w.uint32(88).uint32(m.sectionBytes);
   if (m.sectionChecksums != null) w.uint32(98).bytes(m.sectionChecksums);
+  if (m.trusted != null) w.uint32(104).bool(m.trusted);
 }
 function readInspect(r: StrictReader, outer: number): Message {
   const m: Message = { chunk: "" };
@@ -1531,7 +1533,7 @@ function writeKnownDigest(w: DirectWriter, m: Message): void {
   if (m.fingerprint != null) w.uint32(26).string(m.fingerprint);
 }
 function readRecordStripe(r: StrictReader, outer: number): Message {
-  const m: Message = { chunk: "", path: "", stripe: null, ticket: "" };
+  const m: Message = { chunk: "", path: "", stripe: null, ticket: "", isVerified: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -1539,6 +1541,7 @@ function readRecordStripe(r: StrictReader, outer: number): Message {
       case 18: m.path = r.string(); break;
       case 26: m.stripe = m.stripe == null && !r.merges ? readStripe(r, r.enter()) : r.merged(tag, m.stripe, readStripe); break;
       case 34: m.ticket = r.string(); break;
+      case 48: m.isVerified = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -1551,6 +1554,7 @@ function writeRecordStripe(w: DirectWriter, m: Message): void {
   if (m.path != null) w.uint32(18).string(m.path);
   { w.uint32(26).fork(); writeStripe(w, m.stripe); w.ldelim(); }
   if (m.ticket != null) w.uint32(34).string(m.ticket);
+  if (m.isVerified != null) w.uint32(48).bool(m.isVerified);
 }
 function readAskParityKey(r: StrictReader, outer: number): Message {
   const m: Message = {  };
@@ -2710,7 +2714,7 @@ function writeClusterMap(w: DirectWriter, m: Message): void {
   if (m.accounts != null) for (const value of m.accounts) { w.uint32(8010).fork(); writeAccount(w, value); w.ldelim(); }
 }
 function readStorage(r: StrictReader, outer: number): Message {
-  const m: Message = { k: 0, m: 0, dropCopiesAfterMs: 0, holders: [] };
+  const m: Message = { k: 0, m: 0, dropCopiesAfterMs: 0, holders: [], dropTimeIsChosen: false };
   let direct = 0;
   while (r.pos < r.len) {
     const tag = r.exact32();
@@ -2720,6 +2724,7 @@ function readStorage(r: StrictReader, outer: number): Message {
       case 24: m.dropCopiesAfterMs = r.uint64(); break;
       case 34: case 32: r.uint32s(tag, m.holders); break;
       case 40: if (m.directShards === undefined) direct += 1; m.directShards = r.bool(); break;
+      case 48: m.dropTimeIsChosen = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -2733,6 +2738,7 @@ function writeStorage(w: DirectWriter, m: Message): void {
   if (m.dropCopiesAfterMs != null) w.uint32(24).uint64(m.dropCopiesAfterMs);
   if (m.holders?.length > 0) { w.uint32(34).fork(); for (const value of m.holders) w.uint32(value); w.ldelim(); }
   if (m.directShards != null) w.uint32(40).bool(m.directShards);
+  if (m.dropTimeIsChosen != null) w.uint32(48).bool(m.dropTimeIsChosen);
 }
 function readSetStorageRequest(r: StrictReader, outer: number): Message {
   const m: Message = { k: 0, m: 0, dryRun: false, acceptRisk: false, ticket: "" };
@@ -2744,6 +2750,7 @@ function readSetStorageRequest(r: StrictReader, outer: number): Message {
       case 8: m.k = r.uint32(); break;
       case 16: m.m = r.uint32(); break;
       case 24: if (m.dropCopiesAfterMs === undefined) time += 1; m.dropCopiesAfterMs = r.uint64(); break;
+      case 64: if (m.automaticDropTime === undefined) time += 1; m.automaticDropTime = r.bool(); break;
       case 32: m.dryRun = r.bool(); break;
       case 40: m.acceptRisk = r.bool(); break;
       case 50: m.ticket = r.string(); break;
@@ -2764,6 +2771,7 @@ function writeSetStorageRequest(w: DirectWriter, m: Message): void {
   if (m.acceptRisk != null) w.uint32(40).bool(m.acceptRisk);
   if (m.ticket != null) w.uint32(50).string(m.ticket);
   if (m.directShards != null) w.uint32(56).bool(m.directShards);
+  if (m.automaticDropTime != null) w.uint32(64).bool(m.automaticDropTime);
 }
 function readSetStorageReply(r: StrictReader, outer: number): Message {
   const m: Message = { before: null, after: null, risk: "", sizeBytes: 0, chunkBytes: 0, diskBytes: 0 };
@@ -2793,7 +2801,7 @@ function writeSetStorageReply(w: DirectWriter, m: Message): void {
   if (m.diskBytes != null) w.uint32(48).uint64(m.diskBytes);
 }
 function readStorageScheme(r: StrictReader, outer: number): Message {
-  const m: Message = { k: 0, m: 0, dropCopiesAfterMs: 0, space: 0, survivesDisks: 0, domain: "", survivesDomains: 0, directShards: false };
+  const m: Message = { k: 0, m: 0, dropCopiesAfterMs: 0, space: 0, survivesDisks: 0, domain: "", survivesDomains: 0, directShards: false, dropsCopiesForSpace: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2805,6 +2813,7 @@ function readStorageScheme(r: StrictReader, outer: number): Message {
       case 50: m.domain = r.string(); break;
       case 56: m.survivesDomains = r.uint32(); break;
       case 64: m.directShards = r.bool(); break;
+      case 72: m.dropsCopiesForSpace = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -2820,6 +2829,7 @@ function writeStorageScheme(w: DirectWriter, m: Message): void {
   if (m.domain != null) w.uint32(50).string(m.domain);
   if (m.survivesDomains != null) w.uint32(56).uint32(m.survivesDomains);
   if (m.directShards != null) w.uint32(64).bool(m.directShards);
+  if (m.dropsCopiesForSpace != null) w.uint32(72).bool(m.dropsCopiesForSpace);
 }
 function readStorageReport(r: StrictReader, outer: number): Message {
   const m: Message = { mapVersion: 0, copyBytes: 0, waitingBytes: 0, codedBytes: 0, restoringBytes: 0, spares: [], unreadable: 0, moving: 0, waitsFor: "", shards: 0, shardBytes: 0, rebuiltBytes: 0, collectedBytes: 0, collectingWaitsFor: [], stale: false, collecting: false, uncheckedBytes: 0, unanswered: 0, droppingBytes: 0 };
@@ -5508,7 +5518,7 @@ function writeConfirmClockReply(w: DirectWriter, m: Message): void {
   if (m.changed != null) w.uint32(8).bool(m.changed);
 }
 function readFinding(r: StrictReader, outer: number): Message {
-  const m: Message = { what: "", path: "", name: "", why: "", repaired: false };
+  const m: Message = { what: "", path: "", name: "", why: "", repaired: false, isObsolete: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5517,6 +5527,7 @@ function readFinding(r: StrictReader, outer: number): Message {
       case 26: m.name = r.string(); break;
       case 34: m.why = r.string(); break;
       case 40: m.repaired = r.bool(); break;
+      case 48: m.isObsolete = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -5529,6 +5540,7 @@ function writeFinding(w: DirectWriter, m: Message): void {
   if (m.name != null) w.uint32(26).string(m.name);
   if (m.why != null) w.uint32(34).string(m.why);
   if (m.repaired != null) w.uint32(40).bool(m.repaired);
+  if (m.isObsolete != null) w.uint32(48).bool(m.isObsolete);
 }
 function readScrubRequest(r: StrictReader, outer: number): Message {
   const m: Message = { start: false };

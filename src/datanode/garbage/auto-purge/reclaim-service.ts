@@ -89,12 +89,13 @@ export class ReclaimService {
   /** @throws QdfsError WRONG_STATE: automatic purging is off; and as a settle does */
   async answer({ droppedAt, purge, readsOf, replacedAfter, ownersOf = [] }: Reclaim): Promise<Reclaimed> {
     const { maps, store } = this.#parts;
+    // A scrub's report asks for owners, too.
+    if (ownersOf.length > 0) return { ...NOTHING, owners: ownersOf.flatMap((chunk) => store.rowsOfChunk(chunk)) };
     if (!maps.map.policy.autoPurge) throw new QdfsError("WRONG_STATE", "automatic purging is off");
     if (droppedAt) return { ...NOTHING, count: await this.#releaseDropped(droppedAt) };
     if (purge) return await this.#purge(purge);
     if (replacedAfter) return { ...NOTHING, replaced: await this.#parts.trashIndex.page("chunked", replacedAfter) };
-    if (readsOf) return this.#readsOf(readsOf);
-    return { ...NOTHING, owners: ownersOf.flatMap((chunk) => store.rowsOfChunk(chunk)) };
+    return readsOf ? this.#readsOf(readsOf) : { ...NOTHING, owners: [] };
   }
 
   #readsOf({ path, version }: OldVersion): Reclaimed {

@@ -4,6 +4,7 @@ import { shortfallBytes } from "../../../core/cluster/capacity/keep-free.ts";
 import type { ChunkFiles } from "../../../core/datanode-ports.ts";
 import { FREE_BYTES_MIN } from "../../../core/limits.ts";
 import { diskUsageOf, fileSystemSpaceOf } from "../../health/disk-usage.ts";
+import type { Stripes } from "../../stripes/stripes.ts";
 import type { Missing } from "./batch-choice.ts";
 import type { Candidate, ScanParts } from "./file-candidates.ts";
 import { type Space, spaceOf } from "./low-space.ts";
@@ -14,6 +15,7 @@ const REPORTED_MS = 30_000;
 
 export interface AutoPurgeParts extends ScanParts {
   readonly files: ChunkFiles;
+  readonly stripes: Stripes;
 }
 
 export class Shortage {
@@ -56,7 +58,8 @@ export class Shortage {
   /** How much more free space `--keep-free` asks for. */
   shortBytes(): number {
     const { keepFreePercent } = this.#parts.maps.map.policy;
-    return keepFreePercent ? shortfallBytes(keepFreePercent, fileSystemSpaceOf(this.#parts)) : 0;
+    const shortBytes = keepFreePercent ? shortfallBytes(keepFreePercent, fileSystemSpaceOf(this.#parts)) : 0;
+    return Math.max(0, shortBytes - this.#parts.stripes.uploads.freeingBytes());
   }
 
   /**
@@ -65,7 +68,9 @@ export class Shortage {
    */
   missing(): Missing {
     const counted = this.#purged.counted({ isTight: this.isTight });
-    return { bytes: this.#missingBytes(counted), inodes: this.#missingInodes(counted) };
+    // Copies that only wait give way first (P41). It is not known how many inodes they free.
+    const copyBytes = this.#parts.stripes.uploads.freeingBytes();
+    return { bytes: this.#missingBytes(counted, copyBytes), inodes: copyBytes > 0 ? 0 : this.#missingInodes(counted) };
   }
 
   #missingInodes(counted: readonly Candidate[]): number {
@@ -76,11 +81,11 @@ export class Shortage {
     return this.isLowOnInodes ? goal - expected : 0;
   }
 
-  #missingBytes(counted: readonly Candidate[]): number {
+  #missingBytes(counted: readonly Candidate[], copyBytes: number): number {
     const { usableBytes, spareBytes, lowBytes, goalBytes } = this.space();
     const isRecent = this.#nowMs < this.#before.untilMs;
     const unreportedBytes = isRecent && spareBytes > lowBytes / 2 ? Math.max(0, this.#before.usableBytes - usableBytes) : 0;
-    const expectedBytes = counted.reduce((sum, candidate) => sum + candidate.sizeBytes, spareBytes + unreportedBytes);
+    const expectedBytes = counted.reduce((sum, candidate) => sum + candidate.sizeBytes, spareBytes + unreportedBytes + copyBytes);
     this.isLowOnBytes = expectedBytes < (this.isLowOnBytes ? goalBytes : lowBytes);
     if (this.isLowOnBytes && !isRecent) this.#before = { usableBytes, untilMs: this.#nowMs + REPORTED_MS };
     return this.isLowOnBytes ? goalBytes - expectedBytes : 0;

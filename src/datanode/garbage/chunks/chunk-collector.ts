@@ -97,6 +97,7 @@ export class ChunkCollector implements Collector {
   readonly #unconfirmedWrites = new BoundedCache<string, null>(MIB, (_, key) => 64 + key.length);
   readonly recentPuts: RecentPuts;
   collectedCount = 0;
+  /** The size of the deleted copies. Shards are counted by their holders, which may delete them much later (P42). */
   collectedBytes = 0;
 
   constructor(parts: ChunkCollectorParts) {
@@ -287,7 +288,7 @@ export class ChunkCollector implements Collector {
   async #delete(rows: readonly ChunkRow[], isOwned: (chunk: ChunkId) => boolean): Promise<void> {
     const { chunks } = this.#parts;
     await chunks.spare(rows.filter(({ chunk }) => isOwned(chunk)));
-    const space = new Map(rows.map((row) => [row.chunk, this.spaceOf(row)]));
+    const space = new Map(rows.map(({ chunk, sizeBytes }) => [chunk, chunks.hasCopy(chunk) ? sizeBytes : 0]));
     for (const { chunk } of await chunks.dropDoomed(rows.filter((row) => !isOwned(row.chunk)))) {
       if (chunks.held(chunk).length > 0) continue; // another owner keeps its bytes
       this.collectedCount += 1;

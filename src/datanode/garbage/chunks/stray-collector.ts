@@ -92,7 +92,7 @@ export class StrayCollector {
     const sizes = new Map(this.#suspects.map((name) => [name, files.blob(name)?.size ?? 0]));
     await this.#collect().catch((error: unknown) => this.#noteFailure(error));
     stripes.recheck({ chunks: [], shards: [...sizes.keys()].filter((name) => isShardName(name)) });
-    return sumBy([...sizes], ([name, sizeBytes]) => (isShardName(name) || files.blob(name) === undefined ? sizeBytes : 0));
+    return sumBy([...sizes], ([name, sizeBytes]) => (files.blob(name) === undefined ? sizeBytes : 0));
   }
 
   /** Answers the collectors of any DataNode. @throws as searchHeads */

@@ -6,6 +6,7 @@ import { checkedName, isInternalName, markerOf } from "../../../core/base/regist
 import { type PurgeReply, type PurgeRequest, PurgeStep } from "../../../core/wire/generated/messages.ts";
 import type { Worker } from "../../../core/workers/worker.ts";
 import type { Workers } from "../../../core/workers/workers.ts";
+import type { Stripes } from "../../stripes/stripes.ts";
 import type { StrayCollector } from "../chunks/stray-collector.ts";
 import type { CleanupQueue } from "../scheduling.ts";
 import { Purge, type PurgeParts } from "./purge.ts";
@@ -20,6 +21,7 @@ const PURGES_MAX = 16;
 export interface PurgeServiceParts extends PurgeParts {
   readonly workers: Workers;
   readonly strays: StrayCollector;
+  readonly stripes: Stripes;
   /** The queue in which the chunks of dropped versions are collected. */
   readonly releases: CleanupQueue;
   /** Fetches the changes that this node has missed. */
@@ -28,7 +30,7 @@ export interface PurgeServiceParts extends PurgeParts {
 
 interface Job {
   readonly purge: Purge;
-  /** ChunkCollector.collectedBytes when the purge began. */
+  /** The bytes of copies and shards that had been deleted when the purge began. */
   readonly collectedBytes: number;
   strayBytes: number;
   /** Begins the wipe. It is set from the first step that may delete something until the purge has ended. */
@@ -66,7 +68,7 @@ export class PurgeService {
    * @throws QdfsError BAD_PATH, BAD_REQUEST, OVERLOADED, SHUTTING_DOWN
    */
   async answer(request: PurgeRequest): Promise<PurgeReply> {
-    const { orphans, runtime } = this.#parts;
+    const { runtime } = this.#parts;
     this.#requireRunning();
     for (const [id, job] of this.#jobs) if (this.#hasEnded(job) && job.running === undefined) this.#jobs.delete(id);
     const job = this.#jobs.get(keyOf(request)) ?? this.#begin(request);
@@ -78,7 +80,7 @@ export class PurgeService {
     const { counts, skipped, hasMoreSkipped, causes, mayHaveOldNames } = job.purge;
     const done = job.running === undefined && job.step === request.step && !job.isAbandoned;
     if (done && request.step === PurgeStep.WIPE) this.#jobs.delete(keyOf(request));
-    const freedBytes = request.dryRun ? 0 : orphans.collectedBytes - job.collectedBytes + job.strayBytes;
+    const freedBytes = request.dryRun ? 0 : this.#collectedBytes - job.collectedBytes + job.strayBytes;
     return { ...counts, freedBytes, done, skipped: [...skipped], hasMoreSkipped, causes, mayHaveOldNames, unwiped: job.unwiped };
   }
 
@@ -87,19 +89,23 @@ export class PurgeService {
     return (this.#jobs.get(keyOf(request))?.step ?? PurgeStep.BEGIN) !== PurgeStep.BEGIN;
   }
 
+  get #collectedBytes(): number {
+    return this.#parts.orphans.collectedBytes + this.#parts.stripes.collector.collectedBytes;
+  }
+
   #requireRunning(): void {
     if (this.#worker.isStopped) throw new QdfsError("SHUTTING_DOWN", "this DataNode is stopping");
   }
 
   #begin(request: PurgeRequest): Job {
-    const { orphans, runtime } = this.#parts;
+    const { runtime } = this.#parts;
     if (!/^[0-9a-f]{16}$/.test(request.id)) throw new QdfsError("BAD_REQUEST", "the id of a purge must have 16 hex digits");
     if (request.prefix !== "/" && isInternalName(checkedName(request.prefix)))
       throw new QdfsError("BAD_PATH", 'a path begins with "/"');
     if (this.#jobs.size >= PURGES_MAX) throw new QdfsError("OVERLOADED", `${PURGES_MAX} purges are running already`);
     const job: Job = {
       purge: new Purge(this.#parts, request, () => this.#hasEnded(job)),
-      collectedBytes: orphans.collectedBytes,
+      collectedBytes: this.#collectedBytes,
       strayBytes: 0,
       wipe: undefined,
       answers: new Pauses(runtime.timers),
@@ -153,7 +159,7 @@ export class PurgeService {
   }
 
   async #run(job: Job, { step, absent, prefix, strayFiles, dryRun, noWait }: PurgeRequest): Promise<void> {
-    const { releases, catchUp, coordinator, strays } = this.#parts;
+    const { releases, catchUp, coordinator, strays, stripes } = this.#parts;
     const { purge } = job;
     switch (step) {
       case PurgeStep.BEGIN:
@@ -173,6 +179,7 @@ export class PurgeService {
         return await purge.tombstones(absent);
       case PurgeStep.WIPE:
         if (!dryRun) await catchUp(); // a quorum may have dropped versions without this node
+        if (!dryRun) await stripes.collector.drain(); // the replicas have given up their shards in an earlier step
         return await this.#wipe(job, noWait);
     }
   }

@@ -8,6 +8,7 @@
  * - P43: A stripe that is taken over has k holders. A node that is removed holds no shard that a stripe names.
  * - P57, P58: A writer's stripe replaces neither a copy nor another stripe, and has a different holder for each shard. It counts
  *   as checked only if its parity is right. P68: The same holds for a stripe that is recorded after a check of fingerprints.
+ *   Only a trusted writer that vouches for its shards spares them the scrub's check.
  *
  * Shards that a fault has harmed are exempt. So are disks of which a copy has served, because each knows only its own past.
  */
@@ -30,6 +31,7 @@ import {
   shardName,
 } from "../../../core/wire/stripe.ts";
 import type { Disk } from "../disk.ts";
+import { hasUntrustedWriter, LIARS_FILE } from "../lying-writer.ts";
 import type { Violations } from "../violation.ts";
 import type { DiskView } from "./disk-view.ts";
 
@@ -47,6 +49,7 @@ export const STRIPE_STEPS = [
   "check",
   "fingerprints",
   "first-scrub",
+  "trust",
 ] as const;
 export type StripeStep = (typeof STRIPE_STEPS)[number];
 
@@ -103,6 +106,9 @@ export class StripeInvariants {
     if (!hasCopy && hasUsableShards(stripe) && (before === undefined || before.stripe.unchecked)) this.#checkParity(disk, now);
     if (before?.stripe.unchecked && !stripe.unchecked) this.#count("check");
     if (before === undefined && awaitsScrub(stripe)) this.#count("fingerprints");
+    if (before === undefined && stripe.trusted) this.#count("trust");
+    if (stripe.trusted && (hasUntrustedWriter(chunk) || disk.store.rowsOfChunk(chunk).some(({ owner }) => owner === LIARS_FILE)))
+      this.#violations.found("P68", `${disk.key} takes the word of an untrusted writer for the stripe of ${chunk}`);
     if (before !== undefined && awaitsScrub(before.stripe) && stripe.chunkDigest) this.#count("first-scrub");
     if (before === undefined) {
       if (isWritersStripe(stripe)) this.#recordedWriters(disk, now);
