@@ -78,6 +78,7 @@ test.if(WITH_MACHINES)("a store that grows keeps its code, and says which comman
   store.list = all;
   await (await store.boot()).says("run: qdfs storage set 4+2");
   expect(await store.machine.rows(["storage"])).toMatchObject([{ code: "2+2" }]);
+  expect(await store.machine.rows(["storage", "set", "auto"])).toMatchObject([{ to: { code: "4+2", directShards: true } }]);
 });
 
 test.if(WITH_MACHINES)("snapshots of one disk after another keep earlier files, and the doctor names broken ones", async () => {
