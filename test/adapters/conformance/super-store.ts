@@ -144,6 +144,15 @@ export function catalogueStoreConformance(name: string, open: () => OpenedStore<
         expect(store.entry("/b")).toBeUndefined();
       }));
 
+    test("the times since which the past is whole survive a restart, but not a rebuild", () =>
+      using(open, ({ store, reopen }) => {
+        for (const atMs of [7, 5]) store.apply({ files: [], wholeSince: new Map([["/d/", atMs]]) });
+        const later = reopen?.() ?? store;
+        expect([...later.wholeSince()]).toEqual([["/d/", 5]]);
+        later.clear();
+        expect(later.wholeSince().size).toBe(0);
+      }));
+
     test("a directory's time follows its own names, and goes up even for a change that is read late", () =>
       using(open, ({ store }) => {
         const changed = (writes) => {
