@@ -52,7 +52,7 @@ async function qdfs(name: string, ...words: string[]): Promise<{ code: string | 
     done();
     return true;
   });
-  const running = Cli.from(command).process([name, "--supernode", s3.client.map.supernodes[0], ...words]);
+  const running = Cli.from(command).process([name, ...words, "--supernode", s3.client.map.supernodes[0]]);
   return { code: await codeFrom(running.execute()), printed };
 }
 
@@ -68,6 +68,7 @@ test.each([
   ["tree ROOT", "└── b"],
   ["du ROOT", "files"],
   ["trash ROOT", ""],
+  ["bucket ls", ""],
   ["restore -r ROOT", ""],
   ["restore -r --at 0s ROOT", ""],
   ["diff qdfs:ROOT qdfs:ROOT", ""],

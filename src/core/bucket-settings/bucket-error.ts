@@ -11,7 +11,7 @@ const CODES = {
   MalformedPolicy: "BAD_USAGE",
   NoSuchBucket: "NOT_FOUND",
   QuotaExceeded: "STORAGE_FULL",
-  ServiceUnavailable: "WRONG_STATE",
+  ServiceUnavailable: "CONFLICT",
 } as const;
 
 /** Deliberately not a QdfsError, so that handlers of an object's NOT_FOUND do not also catch a missing bucket. */
@@ -36,5 +36,10 @@ export function isUnavailable(error: unknown): boolean {
 /** Converts a BucketError for the command line and the web console. Other errors are returned unchanged. */
 export function asQdfsError(error: unknown, bucket?: string): unknown {
   if (!(error instanceof BucketError)) return error;
-  return new QdfsError(CODES[error.code], bucket === undefined ? error.message : `${bucket}: ${error.message}`);
+  const { Reason: incomplete } = error.details;
+  const [code, message] =
+    isUnavailable(error) && incomplete !== undefined
+      ? (["LISTING_INCOMPLETE", `the listing is incomplete: ${incomplete}`] as const)
+      : [CODES[error.code], error.message];
+  return new QdfsError(code, bucket === undefined ? message : `${bucket}: ${message}`);
 }
