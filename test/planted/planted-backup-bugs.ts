@@ -307,7 +307,7 @@ const RUN = [
     bug(
       "incomplete-run-expires",
       "a run that could not read every file lets generations expire",
-      edit("save/save", "if (written.generation.problemCount === 0) expired =", "expired ="),
+      edit("save/save", "if (written.generation.problemCount === 0)", ""),
     ),
     bug(
       "restored-store-unpinned",
