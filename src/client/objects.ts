@@ -27,7 +27,10 @@ export interface ImportedOptions {
   readonly leftOut?: SetLeftOut | undefined;
 }
 
-export interface ObjectRemoveOptions extends RemoveOptions, ImportedOptions, Pick<PutOptions, "ifAbsent"> {}
+export interface ObjectRemoveOptions extends RemoveOptions, ImportedOptions, Pick<PutOptions, "ifAbsent"> {
+  /** The removal repeats one at another service, and its tombstone says so. */
+  readonly isImported?: boolean;
+}
 
 /** Content whose chunks belong to the register of an unfinished put. */
 export interface PreparedPut extends Pick<Version, "sizeBytes" | "checksum" | "extents"> {

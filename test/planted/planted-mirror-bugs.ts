@@ -67,13 +67,13 @@ export const MIRROR_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   {
     name: "mirror-retention-shortened",
     wrong: "the source can shorten a retention at the copy",
-    edits: [{ file: "src/frontends/s3/mirror/plan.ts", find: "(isLonger ? source : own)", replace: "source" }],
+    edits: [{ file: "src/frontends/s3/import/labels.ts", find: "(isLonger ? source : own)", replace: "source" }],
     test: PLAN,
   },
   {
     name: "mirror-compliance-given-up",
     wrong: "the source can turn compliance mode into governance mode",
-    edits: [{ file: "src/frontends/s3/mirror/plan.ts", find: "mayRelock(own, wanted, nowMs, true)", replace: "nowMs > 0" }],
+    edits: [{ file: "src/frontends/s3/import/labels.ts", find: "mayRelock(own, wanted, nowMs, true)", replace: "nowMs > 0" }],
     test: PLAN,
   },
   // The update of one object.

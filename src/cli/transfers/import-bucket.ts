@@ -67,6 +67,8 @@ function sayTotals(output: Output, { deletes, dryRun }: ImportOptions, counts: I
     `${formatCount(counts.copied)} ${dryRun ? "to copy" : "copied"} (${formatSize(counts.copiedBytes)})`,
     `${formatCount(counts.same)} the same`,
   ];
+  if (counts.updated > 0) parts.push(`${formatCount(counts.updated)} ${dryRun ? "to update" : "updated"}`);
+  if (counts.leftAlone > 0) parts.push(`${formatCount(counts.leftAlone)} left alone`);
   if (deletes) parts.push(`${formatCount(counts.deleted)} ${dryRun ? "to delete" : "deleted"}`);
   if (output.options.json) output.row({ event: "done", dryRun, ...counts, failed });
   else output.notice(parts.join(", "));

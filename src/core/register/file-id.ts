@@ -31,3 +31,5 @@ export function asNewFile(version: Version): Version {
 
 /** The content type of a tombstone that a move has left at the old name. Old tombstones of moves have no more than this. */
 export const MOVED_TYPE = "qdfs/moved";
+/** The content type of a tombstone with which an import or a mirror has repeated a deletion at its source. */
+export const IMPORTED_TYPE = "qdfs/imported";

@@ -27,7 +27,7 @@ import type {
 import { moveHeaders } from "../wire/rename-record.ts";
 import { archivedUpTo, isArchived, lastNumber, olderWith, withoutArchived } from "./archived.ts";
 import { sameAttributes, sameTexts, withAttributes } from "./attributes.ts";
-import { asNewFile, claimIdOf, fileIdOf, MOVED_TYPE } from "./file-id.ts";
+import { asNewFile, claimIdOf, fileIdOf, IMPORTED_TYPE, MOVED_TYPE } from "./file-id.ts";
 import { isInline, isLive, keptVersion, NO_VERSION } from "./head.ts";
 import { type HistoryLimits, historyAfter, mustStay } from "./history.ts";
 import { bytesOfAll, fitsAsPrevious, fitsHistory } from "./history-room.ts";
@@ -128,9 +128,9 @@ function checkRemove({ base }: Context, { always, moved }: Remove): ErrorCode | 
   return undefined;
 }
 
-function applyRemove(context: Context, { by, moved }: Remove): Applied {
+function applyRemove(context: Context, { by, moved, imported }: Remove): Applied {
   const identity = nextIdentity(context);
-  const contentType = moved?.to ? MOVED_TYPE : "";
+  const contentType = moved?.to ? MOVED_TYPE : imported ? IMPORTED_TYPE : "";
   const fileId = fileIdOf(context.base.current);
   const headers = moved?.to ? moveHeaders({ to: moved.to, version: moved.copy.version, fileId }) : {};
   const tombstone = { ...NO_VERSION, ...identity, modifiedAtMs: identity.writtenAtMs, by, contentType, headers };

@@ -50,6 +50,7 @@ const SETTINGS = {
   hasImportedIds: { ...BOOKKEEPING, saved: true },
   isPublicByMinioVariable: { ...BOOKKEEPING, saved: false },
   importedFrom: { ...BOOKKEEPING, saved: false },
+  imports: { ...BOOKKEEPING, saved: false },
   deletingSinceMs: { ...BOOKKEEPING, saved: false },
   fetchedAtMs: { ...BOOKKEEPING, saved: false },
   leftOut: { ...BOOKKEEPING, saved: false },

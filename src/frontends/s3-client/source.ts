@@ -43,6 +43,8 @@ export interface SourceBucket {
   list(prefix: string, withVersions: boolean): AsyncIterable<readonly RemoteObject[]>;
   /** Passes a listed version to `work`. It may do so again if `work` fails. */
   read(object: RemoteObject, work: (opened: OpenedObject) => Promise<void>): Promise<void>;
+  /** The headers that `read` would pass on. */
+  headers(object: RemoteObject): Promise<OpenedObject["headers"]>;
   /** The tags, encoded as in the header `x-amz-tagging`. */
   tags(object: RemoteObject): Promise<string>;
   /** The actions that the key lacks to see the locks of the objects with this prefix. */

@@ -53,11 +53,13 @@ export const MADE_BY = "x-qdfs-made-by";
 export { PUBLIC_ACL };
 /** The origins of an imported version before the one in UPLOAD, nearest first, with commas between them. */
 export const EARLIER_ORIGINS = "x-qdfs-earlier-origins";
+/** The fingerprints of the path, tags, lock and metadata with which an import has stored a version (s3/import/labels.ts). */
+export const IMPORTED = "x-qdfs-imported";
 /** A GET with this header is answered with all origins of the version, in a header of the same name. */
 export const ORIGINS = "x-qdfs-origins";
 const EARLIER_ORIGINS_MAX = 8;
 /** Stored headers that are not sent as they are. */
-const HIDDEN: readonly string[] = ["etag", TAGGING, PARTS, UPLOAD, EARLIER_ORIGINS, MADE_BY, PUBLIC_ACL, TIME_SET_AFTER, SEALED];
+const HIDDEN: readonly string[] = ["etag", TAGGING, PARTS, UPLOAD, EARLIER_ORIGINS, IMPORTED, MADE_BY, PUBLIC_ACL, TIME_SET_AFTER, SEALED];
 
 /** Where an imported version comes from: its ID and time at the other service. They are stored in the header UPLOAD. */
 export interface Origin {

@@ -40,6 +40,13 @@ export function changedMeanwhile(what: string): QdfsError {
   return new QdfsError("LOCAL_FILE", `${what} has changed since it was checked, so MinIO seems to be running`, { hint });
 }
 
+function headersOf({ content, modifiedAt = "" }: Listed): OpenedObject["headers"] {
+  const headers = new Map(content?.headers).set("last-modified", modifiedAt);
+  // MinIO stores a lock that was removed as empty values.
+  for (const name of Object.values(LOCK)) if (headers.get(name) === "") headers.delete(name);
+  return headers;
+}
+
 export class DirectoryBucket implements SourceBucket {
   readonly isListingExact = true;
   readonly isMinio = true;
@@ -76,17 +83,14 @@ export class DirectoryBucket implements SourceBucket {
   }
 
   async read(object: Listed, work: (opened: OpenedObject) => Promise<void>): Promise<void> {
-    const { path, directory, content, etag, modifiedAt = "" } = object;
+    const { path, directory, content, etag } = object;
     if (content === undefined) throw new QdfsError("NOT_FOUND", "a delete marker has no content");
     // Compressed content can be huge even if it is inline.
     const isInMemory = content.inline !== undefined && content.transform === undefined;
-    const headers = new Map(content.headers).set("last-modified", modifiedAt);
-    // MinIO stores a lock that was removed as empty values.
-    for (const name of Object.values(LOCK)) if (headers.get(name) === "") headers.delete(name);
     const body = isInMemory ? inlineContent(content) : this.#counted(blocksOf(directory, content));
     if (isInMemory) this.#parts.onRead?.(content.sizeBytes);
     const opened = {
-      headers,
+      headers: headersOf(object),
       body,
       storedHeaders: storedHeadersOf(content),
       isVerified: true,
@@ -104,6 +108,10 @@ export class DirectoryBucket implements SourceBucket {
       this.#parts.onRead?.(block.length);
       yield block;
     }
+  }
+
+  async headers(object: Listed): Promise<OpenedObject["headers"]> {
+    return headersOf(object);
   }
 
   async tags({ content }: Listed): Promise<string> {

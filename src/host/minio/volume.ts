@@ -356,6 +356,7 @@ export class MinioVolume {
       onVoted,
       prepared,
       isResumedInPlace: earlier !== undefined,
+      overwrites: true, // no client is served before the copy is complete
     });
     const cluster = target.client.map.clusterId;
     let survey: Survey = await move.survey();

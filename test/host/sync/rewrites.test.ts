@@ -91,10 +91,13 @@ test.each(["up", "down"])(
 
 test("a file without a checksum is copied after a change that keeps its size and time, and is not read otherwise", async () => {
   const [cache, copy, modifiedAtMs] = [newDir(), newDir(), FIXED_SEC * 1_000];
-  await s3.client.put("/parts/v", Buffer.alloc(300_000), { modifiedAtMs });
-  for (const byte of [1, 2]) {
-    await s3.client.patch("/parts/v", [{ offset: 0, bytes: Buffer.of(byte) }], { modifiedAtMs });
-    expect((await s3.client.head("/parts/v")).checksum).toBe("");
+  await s3.send("PUT", "/parts");
+  for (const text of ["one", "two"]) {
+    const id = (await s3.send("POST", "/parts/v?uploads", "", { "x-amz-meta-mtime": `${FIXED_SEC}` })).xml.textOf("UploadId");
+    const etag = (await s3.send("PUT", `/parts/v?partNumber=1&uploadId=${id}`, text.repeat(100_000))).headers.get("etag");
+    const part = `<Part><PartNumber>1</PartNumber><ETag>${etag}</ETag></Part>`;
+    await s3.send("POST", `/parts/v?uploadId=${id}`, `<CompleteMultipartUpload>${part}</CompleteMultipartUpload>`);
+    expect(await s3.client.head("/parts/v")).toMatchObject({ checksum: "", modifiedAtMs });
     for (const target of [copy, "qdfs:/parts-copy"])
       expect([(await sync(cache, "qdfs:/parts", target))[0], await sync(cache, "qdfs:/parts", target)]).toEqual([1, [0, 0]]);
   }

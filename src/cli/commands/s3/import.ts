@@ -41,9 +41,12 @@ export class ImportCommand extends WriteCommand {
 
       A TARGET that anybody can read is refused, unless the policy of the source makes the objects public, too.
 
-      Only new and changed objects are copied. To resume an interrupted import, run the same command again. To migrate with
-      little downtime, run it while the old service is still in use, and once more after the last change there. Do not run it
-      once your programs write to qdfs, because it would overwrite their newer objects.
+      To resume an interrupted import, run the same command again. To migrate with little downtime, run it while the old service
+      is still in use, and once more after the last change there. A later import copies only new and changed objects, and carries
+      over changed tags, locks and metadata. For that, it asks the other service about each version.
+
+      What others have written, changed or deleted in TARGET is left alone, also by --delete. The command names these objects,
+      copies the rest, and exits with 12. With --overwrite, it makes them like the source, too.
 
       Before --delete deletes anything, it checks with the other service that each of those objects is really gone. It deletes
       nothing if the listing was broken or empty, or if an object could not be copied.
@@ -74,6 +77,9 @@ export class ImportCommand extends WriteCommand {
   });
 
   readonly deletes = Option.Boolean("--delete", false, { description: "delete what is in TARGET but no longer in the bucket" });
+  readonly overwrites = Option.Boolean("--overwrite", false, {
+    description: "also undo what others have written, changed or deleted in TARGET",
+  });
   readonly dryRun = Option.Boolean("-n,--dry-run", false, { description: "only print what would be done" });
   readonly verifies = Option.Boolean("--verify", true, {
     description: "in a dry run on MinIO's directory, read all content (the default); --no-verify reads only the metadata",
@@ -143,6 +149,7 @@ export class ImportCommand extends WriteCommand {
       ...source,
       directory,
       deletes: this.deletes,
+      overwrites: this.overwrites,
       dryRun: this.dryRun,
       acceptsWiderAccess: this.acceptsWiderAccess,
       acceptsUnencrypted: this.acceptsUnencrypted,
@@ -158,8 +165,8 @@ export class ImportCommand extends WriteCommand {
 
   private async fetchLeftOut(output: Output): Promise<Exit> {
     const { rest, endpointUrl, profile, preserve, rootUser } = this;
-    if (this.deletes || this.leaveOut || [rest[0], preserve, rootUser].some((value) => value !== undefined))
-      throw new QdfsError("BAD_USAGE", "--left-out takes no TARGET, --delete, --preserve, --leave-out or --root-user");
+    if (this.deletes || this.overwrites || this.leaveOut || [rest[0], preserve, rootUser].some((value) => value !== undefined))
+      throw new QdfsError("BAD_USAGE", "--left-out takes no TARGET, --delete, --overwrite, --preserve, --leave-out or --root-user");
     if (!this.url.includes("://"))
       throw new QdfsError("BAD_USAGE", "--left-out needs the URL of the running MinIO, such as http://HOST:PORT", {
         hint: "to copy a directory without what cannot be copied, use --leave-out",
@@ -182,6 +189,7 @@ export class ImportCommand extends WriteCommand {
     const options = {
       drives,
       leavesOut: this.leaveOut,
+      overwrites: this.overwrites,
       acceptsWiderAccess: this.acceptsWiderAccess,
       rootUser,
       hasRandomEtags: !this.compat,

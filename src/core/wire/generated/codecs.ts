@@ -730,7 +730,7 @@ function writePut(w: DirectWriter, m: Message): void {
   if (m.unclosed != null) w.uint32(40).bool(m.unclosed);
 }
 function readRemove(r: StrictReader, outer: number): Message {
-  const m: Message = { writtenAtMs: 0, by: "", always: false, noTrash: false, moved: null };
+  const m: Message = { writtenAtMs: 0, by: "", always: false, noTrash: false, moved: null, imported: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -739,6 +739,7 @@ function readRemove(r: StrictReader, outer: number): Message {
       case 24: m.always = r.bool(); break;
       case 32: m.noTrash = r.bool(); break;
       case 42: m.moved = m.moved == null && !r.merges ? readMoved(r, r.enter()) : r.merged(tag, m.moved, readMoved); break;
+      case 48: m.imported = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -751,6 +752,7 @@ function writeRemove(w: DirectWriter, m: Message): void {
   if (m.always != null) w.uint32(24).bool(m.always);
   if (m.noTrash != null) w.uint32(32).bool(m.noTrash);
   if (m.moved != null) { w.uint32(42).fork(); writeMoved(w, m.moved); w.ldelim(); }
+  if (m.imported != null) w.uint32(48).bool(m.imported);
 }
 function readMoved(r: StrictReader, outer: number): Message {
   const m: Message = { copy: null, claim: "", to: "" };

@@ -13,6 +13,7 @@ import {
   checksumElements,
   checksumHeaders,
   EARLIER_ORIGINS,
+  IMPORTED,
   etagOf,
   MADE_BY,
   modifiedBefore,
@@ -124,7 +125,7 @@ async function copyOnce(call: Call): Promise<S3Response> {
       ...Object.entries(withoutLock(version.headers)).filter((entry) => !comesFromRequest(entry) && !isOfContent(entry[0])),
       ...Object.entries(attributes.headers ?? {}).filter(comesFromRequest),
       ...Object.entries(isRewritten ? placeholdersFor(checksumAlgorithmOf(call, version)) : await contentHeaders(call, found)),
-    ].filter(([name]) => ![TAGGING, PUBLIC_ACL, UPLOAD, EARLIER_ORIGINS, ...Object.values(KMS_LABEL)].includes(name)),
+    ].filter(([name]) => ![TAGGING, PUBLIC_ACL, UPLOAD, EARLIER_ORIGINS, IMPORTED, ...Object.values(KMS_LABEL)].includes(name)),
   );
   if (!isRewritten) found.dropContent(); // the cluster copies it, and this request has reserved no memory for large inline content
   const { contentType, metadata, modifiedAtMs } = newAttributes

@@ -5,9 +5,13 @@ import { QdfsError } from "../../../core/base/errors.ts";
 import { canEncrypt } from "../../../core/cluster/levels/encryption.ts";
 import type { OpenedObject, SourceBucket } from "../../s3-client/source.ts";
 
+export function mayLoseEncryption(client: Client, remote: SourceBucket): boolean {
+  return remote.isMinio === true && !canEncrypt(client.map);
+}
+
 /** Whether this cluster would store the object unencrypted, although its owner has asked MinIO for encryption. */
-export function losesEncryption(client: Client, remote: SourceBucket, { headers }: OpenedObject): boolean {
-  return remote.isMinio === true && headers.has("x-amz-server-side-encryption") && !canEncrypt(client.map);
+export function losesEncryption(client: Client, remote: SourceBucket, headers: OpenedObject["headers"]): boolean {
+  return headers.has("x-amz-server-side-encryption") && mayLoseEncryption(client, remote);
 }
 
 export function encryptionRefusal(): QdfsError {

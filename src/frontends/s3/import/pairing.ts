@@ -68,6 +68,12 @@ export async function* pairsOf(
   for (; unlisted !== undefined && !file.done; file = await files.next()) unlisted.set(file.value.name, file.value.version);
 }
 
+/** Whether the cluster may have a file in the scope, or the deletion of one. */
+export async function hasTraces(client: Client, scope: Scope): Promise<boolean> {
+  const page = await client.names(pathOf(scope, scope.prefix), { after: markerOf(scope.directory), deleted: true, limit: 1 });
+  return page.entries.length > 0 || page.more || page.incomplete !== "";
+}
+
 /** The cluster's files in the scope, without the marker of the directory itself. */
 export async function* filesIn(client: Client, scope: Scope): AsyncGenerator<NameEntry, undefined> {
   for (let after = markerOf(scope.directory), more = true; more; ) {

@@ -4,12 +4,9 @@
  */
 import type { FileVersion } from "../../../client/types.ts";
 import { unreachable } from "../../../core/base/errors.ts";
-import { LOCK, mayRelock, retainedUntilMs } from "../../../core/cluster/retention/locks.ts";
 import type { RemoteObject } from "../../s3-client/listing.ts";
-import { originIn, TAGGING, tagsOf } from "../../s3-protocol/attributes.ts";
+import { originIn } from "../../s3-protocol/attributes.ts";
 import { type Matcher, matcher, timeOf, unseenVersions } from "../import/matching.ts";
-
-type Headers = FileVersion["headers"];
 
 export interface Plan {
   /** The versions and delete markers to add, oldest first. */
@@ -102,18 +99,4 @@ export function withEarlierVersions(plan: Plan, versions: readonly RemoteObject[
   if (earlier.length === 0) return plan;
   const missing = [...earlier, ...(planned.size > 0 ? planned : versions.slice(-1))];
   return { ...plan, missing, setBack: new Set(missing) };
-}
-
-/** The amendment that gives a stored version the tags and the lock of the source. It never weakens a lock. */
-export function amendmentFor(own: Headers, source: Headers, nowMs: number): Headers {
-  const changes: Record<string, string> = {};
-  const sorted = (headers: Headers): string => JSON.stringify([...tagsOf(headers[TAGGING] ?? "")].sort());
-  if (sorted(own) !== sorted(source)) changes[TAGGING] = source[TAGGING] ?? "";
-  if (source[LOCK.HOLD] === "ON" && own[LOCK.HOLD] !== "ON") changes[LOCK.HOLD] = "ON";
-  const isLonger = retainedUntilMs(source) > retainedUntilMs(own);
-  const isStricter = source[LOCK.MODE] === "COMPLIANCE" && own[LOCK.MODE] !== "COMPLIANCE";
-  if (!isLonger && !isStricter) return changes;
-  const until = (isLonger ? source : own)[LOCK.UNTIL] ?? "";
-  const wanted = { [LOCK.MODE]: source[LOCK.MODE] ?? "", [LOCK.UNTIL]: until };
-  return { ...changes, ...(mayRelock(own, wanted, nowMs, true) ? wanted : { [LOCK.UNTIL]: until }) };
 }

@@ -29,19 +29,19 @@ import {
 } from "../../s3-protocol/attributes.ts";
 import { importedAttributes } from "../import/attributes.ts";
 import { BOUNDS, weigh } from "../import/copy-bucket.ts";
+import { SOURCE_TIME_ERROR_MS } from "../import/foreign-writes.ts";
+import { amendmentFor } from "../import/labels.ts";
 import { isCopy, matcher, originMatcher, timeOf } from "../import/matching.ts";
 import { copyVersion, taggingAndLock } from "../import/objects.ts";
 import { keyOf, type Pair, pairsOf, pathOf, type Scope } from "../import/pairing.ts";
 import { hidingKeyOf, whyUnlisted } from "../import/unlisted.ts";
-import { amendmentFor, originTimeOf, type Plan, planFor, withEarlierVersions } from "./plan.ts";
+import { originTimeOf, type Plan, planFor, withEarlierVersions } from "./plan.ts";
 import type { MirrorSource, SourceKey, SourceVersion } from "./source.ts";
 
 /** The author of the versions in an open cluster. In a secure one, DataNodes name the token. */
 export const MIRROR_AUTHOR = "mirror";
 /** How often an object is listed again at once, if it changes while it is copied. */
 const TRIES_MAX = 3;
-/** A source may round the time of a version, and take it shortly before it acknowledges the write. */
-const SOURCE_TIME_ERROR_MS = 2_000;
 
 export interface MirrorParts {
   readonly client: Client;

@@ -3,6 +3,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { Buckets } from "../../../../src/frontends/buckets/buckets.ts";
+import { storedVersions } from "../../../../src/frontends/buckets/versions.ts";
 import { Windows } from "../../../../src/frontends/buckets/windows.ts";
 import { copyBucket } from "../../../../src/frontends/s3/import/copy-bucket.ts";
 import { copyVersion, missingVersions } from "../../../../src/frontends/s3/import/objects.ts";
@@ -52,7 +53,7 @@ function settingsImport(from: RemoteBucket, directory: string): SettingsImport {
 async function importVersions(most = Number.POSITIVE_INFINITY): Promise<number> {
   let count = 0;
   for await (const pair of pairsOf(s3.client, remote.list("", true), { prefix: "", directory: "/new/copy" })) {
-    for (const version of await missingVersions(s3.client, pair)) {
+    for (const version of missingVersions(pair.versions, await Array.fromAsync(storedVersions(s3, pair.path)))) {
       if (count === most) return count;
       await copyVersion(s3.client, remote, version, pair.path, "");
       count += 1;

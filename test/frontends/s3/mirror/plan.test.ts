@@ -1,7 +1,8 @@
 /** What a mirror adds to its copy of one object, for each way in which the copy can differ from the source. */
 import { expect, test } from "bun:test";
 import { LOCK } from "../../../../src/core/cluster/retention/locks.ts";
-import { amendmentFor, planFor } from "../../../../src/frontends/s3/mirror/plan.ts";
+import { amendmentFor } from "../../../../src/frontends/s3/import/labels.ts";
+import { planFor } from "../../../../src/frontends/s3/mirror/plan.ts";
 import { formatOrigin, UPLOAD } from "../../../../src/frontends/s3-protocol/attributes.ts";
 
 /** The name "v2" is a version from second 2, and "d3" is a delete marker from second 3. The version "u" has no time. */
