@@ -14,7 +14,7 @@ export const TREE_GUARD_BUGS: readonly UnitTestBug[] = [
     ["a comparison misses an empty directory", "if (!other.has(key.slice(0, end)))", "if (false)", "a comparison"],
   ]),
   ...disabledGuards("src/host/sync/local-side.ts", COPIES, [
-    ["a sync finds no local file", "if (found !== undefined && keyOf(found) === keyOf(item))", "if (false)", "unchanged file"],
+    ["a sync finds no local file", "if (isFound)", "if (false)", "unchanged file"],
     [
       "a sync renames a file outside its target",
       "if (this.#obstacleAbove(name) !== undefined)",

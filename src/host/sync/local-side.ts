@@ -48,6 +48,8 @@ export class LocalSide implements TreeSide {
   readonly #irregular = new IrregularFiles();
   /** The last directory for which `#obstacleAbove` has found nothing, with a "/" at its end. */
   #unobstructed = "";
+  /** The item for which `find` has just found a file or directory, so that nothing is in its way. */
+  #found: TreeItem | undefined;
   /** The directory that `items` has listed. */
   #listed: string | undefined;
 
@@ -90,7 +92,9 @@ export class LocalSide implements TreeSide {
   async find(item: TreeItem): Promise<TreeItem | undefined> {
     const found = this.#itemNamed(item.name);
     if (item.name === "" && found?.kind === "file") throw localFailure(this.#root, "it exists and is not a directory");
-    if (found !== undefined && keyOf(found) === keyOf(item)) return found;
+    const isFound = found !== undefined && keyOf(found) === keyOf(item);
+    this.#found = isFound && !this.#options.follow ? item : undefined;
+    if (isFound) return found;
     // Fail if the whole directory has gone. Otherwise all files would look missing, and be deleted from the target.
     if (this.#listed !== undefined && identityOf(this.#root) !== this.#listed)
       throw localFailure(this.#root, "it was moved, replaced or unmounted meanwhile");
@@ -126,7 +130,9 @@ export class LocalSide implements TreeSide {
     this.#aliases.rename(name, listed);
   }
 
-  obstacle({ name, kind }: TreeItem): Obstacle | undefined {
+  obstacle(item: TreeItem): Obstacle | undefined {
+    if (item === this.#found) return undefined;
+    const { name, kind } = item;
     const found = this.#obstacleAbove(name) ?? (name !== "" && this.#isOther(name, kind) ? name : undefined);
     if (found === undefined) return undefined;
     const failure = found === name && kind !== "directory" ? directoryInTheWay : fileInTheWay;
@@ -136,6 +142,7 @@ export class LocalSide implements TreeSide {
   /** The file or link that is in the place of a directory above this name. */
   #obstacleAbove(name: string): string | undefined {
     const [parent] = splitName(name);
+    if (parent === this.#unobstructed) return undefined;
     const unknown = directoriesUpTo(name, (directory) => this.#unobstructed.startsWith(`${directory}/`));
     const obstacle = unknown.find((directory) => this.#isOther(directory, "directory"));
     if (obstacle === undefined) this.#unobstructed = parent;

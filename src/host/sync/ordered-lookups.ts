@@ -36,15 +36,18 @@ export class OrderedLookups {
    * @throws QdfsError CLUSTER_UNREACHABLE: no SuperNode lists the directory; LISTING_INCOMPLETE
    */
   async find(name: Path): Promise<ListEntry | undefined> {
-    if (compareUtf8(name, this.#asked) <= 0) [this.#page, this.#isLast, this.#passed] = [[], false, []];
+    const isLater = compareUtf8(name, this.#asked) > 0;
+    if (!isLater) [this.#page, this.#isLast, this.#passed] = [[], false, []];
+    const passed = isLater ? this.#asked : "";
     this.#asked = name;
     for (;;) {
       for (; this.#at < this.#page.length; this.#at += 1) {
         const entry = this.#page[this.#at];
-        const order = entry === undefined ? -1 : compareUtf8(entry.path, name);
-        if (order === 0) return entry;
-        if (order > 0) return undefined;
-        if (entry !== undefined) this.#pass(entry);
+        if (entry === undefined) continue;
+        // In an unchanged tree, each entry is one of these two names, which spares the slower comparison.
+        if (entry.path === name) return entry;
+        if (entry.path !== passed && compareUtf8(entry.path, name) > 0) return undefined;
+        this.#pass(entry);
       }
       if (this.#isLast) return undefined;
       await this.#nextPage(unmarked(name));

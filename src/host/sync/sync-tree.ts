@@ -123,6 +123,7 @@ async function copy(job: Job, found: AsyncIterable<Pair>): Promise<void> {
       kind === "directory"
         ? batch.guard(location, () => copyDirectory(job, pair))
         : batch.attempt(location, () => copyFile(job, pair));
+    if (!job.target.isLocal) return await work; // only a local target has claims that wait for it
     job.running.add(work);
     await work.finally(() => job.running.delete(work));
   });
@@ -143,13 +144,14 @@ async function copyFile(job: Job, { item, existing }: Pair): Promise<void> {
       options.known && isUnchanged(item, existing, options.known) ? "skip" : await compareAndTouch(job, item, existing);
     if (action !== "copy") {
       progress.spare(item.sizeBytes);
-      return report.kept((await syncProperties(job, item, existing)) ? "touch" : action, item, existing);
+      const isUpdated = mayHaveProperties(job) && (await syncProperties(job, item, existing));
+      return report.kept(isUpdated ? "touch" : action, item, existing);
     }
   }
   if (existing !== undefined && options.keepsSealed) await requireReadable(target, existing);
   if (options.dryRun) {
     await requireReadable(source, item);
-    await syncProperties(job, item, undefined);
+    if (mayHaveProperties(job)) await syncProperties(job, item, undefined);
   }
   const beganMs = performance.now();
   const row = await writer.copyFile(item);
@@ -168,13 +170,17 @@ async function compareAndTouch(job: Job, item: TreeItem, existing: TreeItem): Pr
   return action;
 }
 
+function mayHaveProperties({ source, target, samplesLeft }: Job): boolean {
+  return !source.isLocal && (!target.isLocal || samplesLeft > 0);
+}
+
 /**
  * For a file whose content is not copied, updates its properties, and notes those that it lacks. Resolves with whether it needed
  * the update. Tags change without a new version or time, so between clusters both files are read in every run.
  */
 async function syncProperties(job: Job, item: TreeItem, existing: TreeItem | undefined): Promise<boolean> {
   const { source, target, options, writer } = job;
-  if (source.isLocal || (target.isLocal && job.samplesLeft-- <= 0)) return false;
+  job.samplesLeft -= 1;
   const [wanted, found] = await Promise.all([source.properties?.(item), existing && target.properties?.(existing)]);
   if (wanted === undefined) return false;
   // A copy that a restore or a mirror has made is the same only while it has the same key.
