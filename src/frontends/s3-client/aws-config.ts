@@ -1,6 +1,6 @@
 /**
- * Reads the files in ~/.aws as the AWS CLI does, which uses Python's configparser. A comment takes a whole line, `:` can stand for
- * `=`, and indented lines continue the setting above them. A setting without a value, such as `s3 =`, heads indented ones.
+ * Reads the files in ~/.aws as the AWS CLI does, which uses Python's configparser. A comment takes a whole line, `:` can stand
+ * for `=`, and indented lines continue the setting above them. A setting without a value, such as `s3 =`, heads such lines.
  */
 import { readFileSync, statSync } from "node:fs";
 import { messageOf, QdfsError } from "../../core/base/errors.ts";

@@ -59,7 +59,18 @@ export const IMPORTED = "x-qdfs-imported";
 export const ORIGINS = "x-qdfs-origins";
 const EARLIER_ORIGINS_MAX = 8;
 /** Stored headers that are not sent as they are. */
-const HIDDEN: readonly string[] = ["etag", TAGGING, PARTS, UPLOAD, EARLIER_ORIGINS, IMPORTED, MADE_BY, PUBLIC_ACL, TIME_SET_AFTER, SEALED];
+const HIDDEN: readonly string[] = [
+  "etag",
+  TAGGING,
+  PARTS,
+  UPLOAD,
+  EARLIER_ORIGINS,
+  IMPORTED,
+  MADE_BY,
+  PUBLIC_ACL,
+  TIME_SET_AFTER,
+  SEALED,
+];
 
 /** Where an imported version comes from: its ID and time at the other service. They are stored in the header UPLOAD. */
 export interface Origin {

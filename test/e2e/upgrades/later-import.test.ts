@@ -29,9 +29,12 @@ test.if(LONG).each(["service", "directory"])("an import from MinIO's %s updates 
   const imported = async (binary: string, server, ...flags: string[]) => {
     const { accessKey: AWS_ACCESS_KEY_ID, secretKey: AWS_SECRET_ACCESS_KEY } = minio;
     const env = { HOME, QDFS_SUPERNODE: (await server.ready).supernode, AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY };
-    const sources = from === "service" ? ["app", "records"].map((name) => ["--delete", `${minio.endpoint}/${name}`]) : [[`${minioDir}/drive`]];
+    const sources =
+      from === "service" ? ["app", "records"].map((name) => ["--delete", `${minio.endpoint}/${name}`]) : [[`${minioDir}/drive`]];
     if (from === "directory") await minio[Symbol.asyncDispose]();
-    const results = await Promise.all(sources.map((words) => runCommand(binary, ["import", "--json", ...flags, ...words], { env })));
+    const results = await Promise.all(
+      sources.map((words) => runCommand(binary, ["import", "--json", ...flags, ...words], { env })),
+    );
     if (from === "directory") minio = await startMinio(minioDir);
     const rows = results.flatMap(({ stdout }) => stdout.toString().trim().split("\n")).map((line) => JSON.parse(line));
     const left = rows.filter(({ action }) => action === "leave").map(({ path, why }) => `${path}: ${why}`);
@@ -40,7 +43,8 @@ test.if(LONG).each(["service", "directory"])("an import from MinIO's %s updates 
   await send(minio, "PUT", "/app");
   await send(minio, "PUT", "/records", undefined, { "x-amz-bucket-object-lock-enabled": "true" });
   const keys = ["changed", "deleted", "dropped", "same", "tagged", "typed", "written"];
-  for (const path of [...keys.map((key) => `/app/${key}`), "/records/held", "/records/deleted"]) await send(minio, "PUT", path, "old");
+  for (const path of [...keys.map((key) => `/app/${key}`), "/records/held", "/records/deleted"])
+    await send(minio, "PUT", path, "old");
   {
     await using server = await launch(root, [], old);
     expect(await imported(old, server)).toEqual([0]);
@@ -54,7 +58,11 @@ test.if(LONG).each(["service", "directory"])("an import from MinIO's %s updates 
   await send(minio, "PUT", "/app/tagged?tagging", TAGS);
   await send(minio, "PUT", "/app/typed", "old", { "x-amz-meta-a": "b" });
   await send(minio, "PUT", "/records/held?legal-hold", HOLD);
-  const left = ["/app/deleted: it was deleted here", "/app/written: it was written here", "/records/deleted: it was deleted here"];
+  const left = [
+    "/app/deleted: it was deleted here",
+    "/app/written: it was written here",
+    "/records/deleted: it was deleted here",
+  ];
   const expected = [12, ...(from === "service" ? ["/app/added: it was written here"] : []), ...left];
   expect([await imported(builtBinary(), server), await imported(builtBinary(), server)]).toEqual([expected, expected]);
   const textOf = async (path: string) => await (await send(server, "GET", path)).text();

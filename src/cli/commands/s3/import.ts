@@ -166,7 +166,10 @@ export class ImportCommand extends WriteCommand {
   private async fetchLeftOut(output: Output): Promise<Exit> {
     const { rest, endpointUrl, profile, preserve, rootUser } = this;
     if (this.deletes || this.overwrites || this.leaveOut || [rest[0], preserve, rootUser].some((value) => value !== undefined))
-      throw new QdfsError("BAD_USAGE", "--left-out takes no TARGET, --delete, --overwrite, --preserve, --leave-out or --root-user");
+      throw new QdfsError(
+        "BAD_USAGE",
+        "--left-out takes no TARGET, --delete, --overwrite, --preserve, --leave-out or --root-user",
+      );
     if (!this.url.includes("://"))
       throw new QdfsError("BAD_USAGE", "--left-out needs the URL of the running MinIO, such as http://HOST:PORT", {
         hint: "to copy a directory without what cannot be copied, use --leave-out",

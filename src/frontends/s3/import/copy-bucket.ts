@@ -154,7 +154,8 @@ async function copyAll(
   await settings.finish();
   // A plain directory that only takes a part of an import stays one, without settings.
   const hasSettings = stored !== undefined || directory === `/${target}`;
-  if (!dryRun && !options.isPartial && report.failed === 0 && target !== "" && hasSettings) await job.lastImport.store(buckets, target, by);
+  if (!dryRun && !options.isPartial && report.failed === 0 && target !== "" && hasSettings)
+    await job.lastImport.store(buckets, target, by);
   if (counts.leftAlone > 0) {
     const what = `${formatMany(counts.leftAlone, "object")} in ${typedName(directory)}`;
     const message = `${what} ${dryRun ? "would be left" : "left"} alone, and not made like the source`;
@@ -164,7 +165,11 @@ async function copyAll(
 }
 
 /** False if somebody has removed the setting since an earlier import. A policy would publish the bucket again. */
-function mayStoreSetting({ lastImport, overwrites, output, directory }: Job, setting: ImportedSetting, isThere: boolean): boolean {
+function mayStoreSetting(
+  { lastImport, overwrites, output, directory }: Job,
+  setting: ImportedSetting,
+  isThere: boolean,
+): boolean {
   if (!lastImport.addSetting(setting) || isThere || overwrites) return true;
   const message = `the setting "${setting}" of ${typedName(directory)} was removed here, and is not copied again`;
   output.failLater(new QdfsError("INCOMPLETE", message, { setting, hint: OVERWRITE }));
@@ -216,7 +221,10 @@ async function copyObject(job: Job, pair: Pair): Promise<void> {
   const { isCopied, carried, leftAlone } = await updateObject(job, pair);
   const amended = carried.filter((label) => label !== "metadata");
   if (amended.length > 0)
-    output.row({ path, action: "update", labels: amended }, dryRun ? `update ${typedName(path)}: ${andList(amended)}` : undefined);
+    output.row(
+      { path, action: "update", labels: amended },
+      dryRun ? `update ${typedName(path)}: ${andList(amended)}` : undefined,
+    );
   if (leftAlone !== undefined) leaveAlone(job, path, leftAlone);
   else if (!isCopied) counts[amended.length > 0 ? "updated" : "same"] += 1;
   for (const latest of versions.slice(-1)) lastImport.add(path, latest);

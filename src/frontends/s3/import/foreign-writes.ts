@@ -44,7 +44,12 @@ export class ForeignWrites {
    * @param stored those of the target, newest first
    * @param wasImported an earlier import has copied the source's current version
    */
-  changeOf(path: Path, versions: readonly RemoteObject[], stored: readonly FileVersion[], wasImported: boolean): string | undefined {
+  changeOf(
+    path: Path,
+    versions: readonly RemoteObject[],
+    stored: readonly FileVersion[],
+    wasImported: boolean,
+  ): string | undefined {
     const [top, ...earlier] = stored;
     const latest = versions.at(-1);
     const indexOf = originMatcher(versions);

@@ -91,7 +91,11 @@ export interface RelabelOptions {
 }
 
 /** Compares the labels of a copy with those of its source, and with those that it was imported with. */
-export function relabelling(own: FileVersion, source: Labelled, { path, replaces, seesLocks, nowMs }: RelabelOptions): Relabelling {
+export function relabelling(
+  own: FileVersion,
+  source: Labelled,
+  { path, replaces, seesLocks, nowMs }: RelabelOptions,
+): Relabelling {
   const stronger = { headers: { ...own.headers, ...amendmentFor(own.headers, source.headers, nowMs) } };
   const isLock = (label: Label): boolean => label === "legal hold" || label === "retention";
   const wanted = (label: Label): Labelled => (isLock(label) && !seesLocks ? stronger : source);

@@ -112,7 +112,11 @@ async function compareLabels(parts: UpdateParts, path: Path, own: FileVersion, o
   // Some services unpack a gzip object for this request, and then omit its encoding.
   const isRewritten = timeOf(originIn(own.headers) ?? object) !== timeOf(object);
   const encoding = !isRewritten && own.headers[ENCODING] !== undefined && { [ENCODING]: own.headers[ENCODING] };
-  const headers: Record<string, string> = { ...encoding, ...attributes.headers, ...(await taggingAndLock(remote, object, answer)) };
+  const headers: Record<string, string> = {
+    ...encoding,
+    ...attributes.headers,
+    ...(await taggingAndLock(remote, object, answer)),
+  };
   // Amazon does not count the tags for a key that may not read them. So their removal is confirmed.
   if (own.headers[TAGGING] && !headers[TAGGING]) headers[TAGGING] = await remote.tags(object);
   const replaces = overwrites ? "all" : isImported ? "imported" : "none";

@@ -50,7 +50,8 @@ async function site(keys: readonly string[], { isLocked = false } = {}) {
 
 const tag = (path: string, value: string) =>
   send("PUT", `${path}?tagging`, `<Tagging><TagSet><Tag><Key>class</Key><Value>${value}</Value></Tag></TagSet></Tagging>`);
-const hold = (path: string, status: string) => send("PUT", `${path}?legal-hold`, `<LegalHold><Status>${status}</Status></LegalHold>`);
+const hold = (path: string, status: string) =>
+  send("PUT", `${path}?legal-hold`, `<LegalHold><Status>${status}</Status></LegalHold>`);
 const headersOf = async (path: string) => (await s3.client.head(path)).headers;
 const textOf = async (path: string) => {
   const { status, text } = await s3.send("GET", path);
@@ -74,9 +75,20 @@ test("changed tags and metadata are carried, again and again, and a dry run only
 });
 
 test("what others have done in the target stays and is named, the rest is imported, and --overwrite undoes it", async () => {
-  const { from, to, run } = await site(["both", "deleted", "dropped", "kept", "moved", "purged", "retagged", "revived", "written"]);
+  const { from, to, run } = await site([
+    "both",
+    "deleted",
+    "dropped",
+    "kept",
+    "moved",
+    "purged",
+    "retagged",
+    "revived",
+    "written",
+  ]);
   for (const key of ["written", "added", "both"]) await send("PUT", `${to}/${key}`, "here");
-  for (const key of ["deleted", "revived"]) await s3.client.remove(`${to}/${key}`, { by: (await s3.client.head(`${to}/kept`)).by });
+  for (const key of ["deleted", "revived"])
+    await s3.client.remove(`${to}/${key}`, { by: (await s3.client.head(`${to}/kept`)).by });
   await s3.client.removeVersion(`${to}/purged`, storedId(await s3.client.head(`${to}/purged`)));
   await s3.client.move(`${to}/moved`, `${to}/renamed`);
   await s3.client.copy(`${to}/kept`, `${to}/copied`);
@@ -91,7 +103,8 @@ test("what others have done in the target stays and is named, the rest is import
     "INCOMPLETE",
   ].sort();
   expect([await run(), await run()]).toEqual([[...left, "copy new", "delete dropped"].sort(), left]);
-  const texts = () => Promise.all(["written", "added", "both", "deleted", "purged", "copied"].map((key) => textOf(`${to}/${key}`)));
+  const texts = () =>
+    Promise.all(["written", "added", "both", "deleted", "purged", "copied"].map((key) => textOf(`${to}/${key}`)));
   expect(await texts()).toEqual(["here", "here", "here", 404, 404, "old"]);
   expect(await run({ overwrites: true })).not.toContain("INCOMPLETE");
   expect([await texts(), await run()]).toEqual([["old", 404, "there", "old", "old", 404], []]);
@@ -135,19 +148,29 @@ test("a dry run fails for an encrypted object as the import does", async () => {
   const headers = remote.headers.bind(remote);
   remote.headers = async (object) => new Map(await headers(object)).set("x-amz-server-side-encryption", "AES256");
   Object.defineProperty(remote, "isMinio", { value: true });
-  expect([await run({ dryRun: true }), await run({ dryRun: true, acceptsUnencrypted: true })]).toEqual([["NOT_ALLOWED"], ["copy b"]]);
+  expect([await run({ dryRun: true }), await run({ dryRun: true, acceptsUnencrypted: true })]).toEqual([
+    ["NOT_ALLOWED"],
+    ["copy b"],
+  ]);
 });
 
 test.if(LONG)("holds and retention are carried for old versions too, and a hold that was set here stays", async () => {
   const { from, to, run } = await site(["held", "mine", "retained"], { isLocked: true });
   const until = new Date(Date.now() + 3_600_000).toISOString();
   await hold(`${from}/held`, "ON");
-  await send("PUT", `${from}/retained?retention`, `<Retention><Mode>COMPLIANCE</Mode><RetainUntilDate>${until}</RetainUntilDate></Retention>`);
+  await send(
+    "PUT",
+    `${from}/retained?retention`,
+    `<Retention><Mode>COMPLIANCE</Mode><RetainUntilDate>${until}</RetainUntilDate></Retention>`,
+  );
   await send("PUT", `${from}/retained`, "new");
   await hold(`${to}/mine`, "ON");
   const left = ["INCOMPLETE", "leave mine: it has its own legal hold here"];
   expect(await run()).toEqual([...left, "copy retained", "update held: legal hold", "update retained: retention"].sort());
-  expect((await s3.client.head(`${to}/retained`, { version: 1 })).headers).toMatchObject({ [MODE]: "COMPLIANCE", [UNTIL]: until });
+  expect((await s3.client.head(`${to}/retained`, { version: 1 })).headers).toMatchObject({
+    [MODE]: "COMPLIANCE",
+    [UNTIL]: until,
+  });
   expect((await headersOf(`${to}/held`))[HOLD]).toBe("ON");
   await hold(`${from}/held`, "OFF");
   expect(await run()).toEqual([...left, "update held: legal hold"]);
@@ -189,7 +212,14 @@ test.each([
   ["a copy by this user whose source is gone", {}, undefined, true],
   ["such a file by somebody else", { by: "other@host" }, undefined, false],
 ])("without an origin, %s is recognized", (_, differences, sourceMs, isImported) => {
-  const version = { headers: { etag: "a" }, metadata: {}, modifiedAtMs: 1_000, writtenAtMs: 10_000, by: "me@host", ...differences };
+  const version = {
+    headers: { etag: "a" },
+    metadata: {},
+    modifiedAtMs: 1_000,
+    writtenAtMs: 10_000,
+    by: "me@host",
+    ...differences,
+  };
   const latest = sourceMs && { etag: "b", modifiedAt: new Date(sourceMs).toISOString() };
   expect(new ForeignWrites("me@host", false).isImported("/a", version, latest)).toBe(isImported);
 });
@@ -203,5 +233,8 @@ test("an object that the last import may have missed does not count as deleted",
   await first.store({ change: (_, changed) => (settings = changed(settings)) }, "bucket", "");
   const included = (source: string) =>
     [old, seen, missed].map((one) => new LastImport([source], settings.imports, nowMs + 1e9).includes("/a", one));
-  expect([included("source"), included("other")]).toEqual([[true, true, false], [false, false, false]]);
+  expect([included("source"), included("other")]).toEqual([
+    [true, true, false],
+    [false, false, false],
+  ]);
 });

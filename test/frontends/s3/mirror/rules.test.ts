@@ -21,11 +21,15 @@ async function following(keys: readonly string[], options = {}) {
   return { ...site, mirror };
 }
 
-async function importBucket({ client, source, runtime, until }, keep = {}) {
+async function importBucket({ client, source, runtime, until }, keep = {}, overwrites = false) {
   const report = { failed: 0, attempt: (_, work) => work() };
   const context = { output: { row() {}, notice() {} }, report, progress: { advance() {} }, by: "" };
   await until(
-    copyBucket(client, { remote: source, bucket: BUCKET, prefix: "", runtime, directory: `/${BUCKET}`, keep }, context),
+    copyBucket(
+      client,
+      { remote: source, bucket: BUCKET, prefix: "", runtime, directory: `/${BUCKET}`, keep, overwrites },
+      context,
+    ),
   );
 }
 
@@ -273,7 +277,7 @@ test("6: a mirror does not begin in an imported bucket that clients have written
   expect([refused.outcome?.code, await site.contents("deleted")]).toStrictEqual(["WRONG_STATE", ["imported", undefined]]);
   // What the source has deleted since the import is no sign of a writer here.
   await site.until(site.client.remove(`/${BUCKET}/changed`));
-  await importBucket(site, { times: true });
+  await importBucket(site, { times: true }, true);
   site.source.write("deleted");
   await site.start();
   await site.caughtUp();
@@ -287,7 +291,7 @@ test("an import with times replaces a newer file as of now, so that its earlier 
   await site.until(site.client.put(`/${BUCKET}/a`, Buffer.from("here")));
   site.wait(5_000);
   const beganMs = site.runtime.clock.wallMs();
-  await importBucket(site, { times: true });
+  await importBucket(site, { times: true }, true);
   expect((await site.versions("a"))[1].writtenAtMs).toBeGreaterThanOrEqual(beganMs);
 });
 
