@@ -30,7 +30,12 @@ export const TREE_GUARD_BUGS: readonly UnitTestBug[] = [
     ["a sync reads local files as empty", 'if (kind === "file")', "if (false)", "unchanged file"],
   ]),
   ...disabledGuards("src/host/sync/ordered-lookups.ts", COPIES, [
-    ["a missing name hides the later files of a tree", "if (order > 0)", "if (false)", "unchanged file"],
+    [
+      "a missing name hides the later files of a tree",
+      "if (entry.path !== passed && compareUtf8(entry.path, name) > 0)",
+      "if (false)",
+      "unchanged file",
+    ],
   ]),
   ...disabledGuards("src/host/sync/sync-tree.ts", COPIES, [
     ["a copy within a cluster leaves out names that no disk can hold", "if (!target.isLocal)", "if (false)", "no disk can hold"],

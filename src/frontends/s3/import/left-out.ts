@@ -22,6 +22,7 @@ import type { RemoteObject } from "../../s3-client/listing.ts";
 import type { RemoteBucket } from "../../s3-client/remote-bucket.ts";
 import { formatOrigin } from "../../s3-protocol/attributes.ts";
 import { BOUNDS, type ImportContext, type Source, weigh } from "./copy-bucket.ts";
+import { checkEncryption } from "./encrypted.ts";
 import { copyVersion } from "./objects.ts";
 import { unseenLocks } from "./settings.ts";
 
@@ -129,6 +130,7 @@ class Fetch {
     const { client, output, dryRun } = this.#parts;
     const mark = await client.leftOut.read(path);
     const missing = mark === undefined ? [] : versionsAfter(mark, listed ?? (await this.#versionsOf(path)));
+    if (dryRun) for (const version of missing) await checkEncryption(this.#parts, version);
     const isCopied = mark !== undefined && (dryRun || (await this.#copy(path, mark, missing)));
     const sizeBytes = isCopied ? missing.reduce((sum, version) => sum + version.sizeBytes, 0) : 0;
     const action = isCopied ? "copy" : "skip";

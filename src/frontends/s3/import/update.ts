@@ -13,7 +13,7 @@ import type { RemoteObject } from "../../s3-client/listing.ts";
 import type { SourceBucket } from "../../s3-client/source.ts";
 import { originIn, TAGGING } from "../../s3-protocol/attributes.ts";
 import { importedAttributes } from "./attributes.ts";
-import { encryptionRefusal, losesEncryption, mayLoseEncryption } from "./encrypted.ts";
+import { checkEncryption } from "./encrypted.ts";
 import type { ForeignWrites } from "./foreign-writes.ts";
 import { type Label, type Relabelling, relabelling } from "./labels.ts";
 import type { LastImport } from "./last-import.ts";
@@ -147,10 +147,4 @@ async function copy(
     }
     parts.onCopied(path, version);
   }
-}
-
-/** Lets a dry run fail where the import would. @throws QdfsError NOT_ALLOWED */
-async function checkEncryption({ client, remote, acceptsUnencrypted }: UpdateParts, version: RemoteObject): Promise<void> {
-  if (acceptsUnencrypted || version.isDeleteMarker || !mayLoseEncryption(client, remote)) return;
-  if (losesEncryption(client, remote, await remote.headers(version))) throw encryptionRefusal();
 }
