@@ -463,8 +463,8 @@ export const MIRROR_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     edits: [
       {
         file: "src/frontends/s3/mirror/begin.ts",
-        find: "!== undefined) throw foreign(path);",
-        replace: "!== undefined) return;",
+        find: "!== NULL) throw foreign(path);",
+        replace: "!== NULL) return;",
       },
     ],
     test: RULES,
