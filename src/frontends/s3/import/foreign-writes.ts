@@ -3,6 +3,7 @@ import type { FileVersion } from "../../../client/types.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { isMarker } from "../../../core/base/register-name.ts";
 import { IMPORTED_TYPE } from "../../../core/register/file-id.ts";
+import type { Version } from "../../../core/wire/generated/messages.ts";
 import type { RemoteObject } from "../../s3-client/listing.ts";
 import { MADE_BY, originIn, UPLOAD } from "../../s3-protocol/attributes.ts";
 import { isRecordedFor } from "./labels.ts";
@@ -10,6 +11,9 @@ import { isCopy, originMatcher, timeOf } from "./matching.ts";
 
 /** A source may round the time of a version, and take it shortly before it acknowledges the write. */
 export const SOURCE_TIME_ERROR_MS = 2_000;
+
+/** Only a version that was moved, or changed in part, has a `fileId`. */
+type Stored = FileVersion & Pick<Version, "fileId">;
 
 export class ForeignWrites {
   /** The authors of the copies without an origin that were recognized so far. */
@@ -22,7 +26,7 @@ export class ForeignWrites {
   }
 
   /** Whether an import has stored this version. `latest`: the source's current version, if it has one. */
-  isImported(path: Path, version: FileVersion, latest?: RemoteObject): boolean {
+  isImported(path: Path, version: Stored, latest?: RemoteObject): boolean {
     // A copy or a move within the cluster keeps the origin.
     if (originIn(version.headers) !== undefined) return isRecordedFor(path, version) ?? !version.fileId;
     if (!mayBeOldCopy(version) || !this.#mayBeCommand(version.by)) return false;
@@ -84,7 +88,7 @@ function isCopyOf(object: RemoteObject | undefined, { headers, sizeBytes }: File
  * Old imports have recorded no origin in a bucket without versioning. Their copies have an ETag, but no trace of an S3 request.
  * Their modification time is from the metadata, or else from the header Last-Modified, which has whole seconds.
  */
-function mayBeOldCopy({ headers, metadata, modifiedAtMs, writtenAtMs, fileId }: FileVersion): boolean {
+function mayBeOldCopy({ headers, metadata, modifiedAtMs, writtenAtMs, fileId }: Stored): boolean {
   if (headers.etag === undefined || UPLOAD in headers || MADE_BY in headers || fileId) return false;
   return metadata.mtime !== undefined || (modifiedAtMs % 1_000 === 0 && modifiedAtMs !== writtenAtMs);
 }
