@@ -65,7 +65,7 @@ async function qdfsSource(stack: AsyncDisposableStack, binary = builtBinary()) {
     await cluster.supernode.stop();
     await cluster.supernode.start();
   };
-  return { endpoint, writer, reader, restart };
+  return { cluster, endpoint, writer, reader, restart };
 }
 
 const SOURCES = {
@@ -203,8 +203,9 @@ test.if(LONG)(
       expect((await cluster.ok([command], at)).stdout.toString()).toContain("complete as of");
     const metrics = async () => await (await fetch(`${ready.s3.endpoint}/.metrics`)).text();
     await until(async () => (await metrics()).includes('qdfs_mirror_age_seconds{bucket="#1"}'), "the metrics have the age");
+    const [own] = await cluster.rows(["key", "create", "--role", "writer"], at);
     const write = () =>
-      s3Of(stack, ready.s3.endpoint, ready.s3).send(new PutObjectCommand({ Bucket: "photos", Key: "1", Body: "new" }));
+      s3Of(stack, ready.s3.endpoint, own).send(new PutObjectCommand({ Bucket: "photos", Key: "1", Body: "new" }));
     await expect(write()).rejects.toMatchObject({ name: "AccessDenied" });
     await fails(cluster, 2, ["mirror", `${source.endpoint}/photos`], { env: keysOf(source.reader) });
     await fails(cluster, 4, ["mirror", "accept", "photos"], at);
