@@ -4,10 +4,11 @@ import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { codeOf, ignoreFailure, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
+import type { BufferPool } from "../../core/base/memory/buffer-pool.ts";
 import { fileOf } from "../../core/base/register-name.ts";
 import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { requireStoredBy } from "../../core/cluster/map/receipts.ts";
-import { type OnCached, readStripe } from "../../core/erasure/read-stripe.ts";
+import { type OnCached, readStripe, type ShardSource } from "../../core/erasure/read-stripe.ts";
 import { CONTROL_CALL_MS, HEDGE_MS, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { BulkClient, CachedFile, Cancel, ChunkRequest, Random, Receipt, Runtime } from "../../core/ports.ts";
 import { type NamedChunk, partsOfId } from "../../core/wire/extents.ts";
@@ -202,12 +203,13 @@ export class ChunkStores {
     signal: AbortSignal,
     allocate?: ChunkRequest["allocate"],
     onCached?: OnCached,
+    parityBuffers?: BufferPool,
   ): Promise<Uint8Array> {
     const { chunk } = wanted;
     let verified: Uint8Array | undefined;
     const fromShards = async (stripe: Stripe): Promise<Uint8Array> => {
       try {
-        verified = await this.#readShards(node, wanted, stripe, signal, allocate, onCached);
+        verified = await this.#readShards(node, wanted, stripe, { signal, allocate, onCached, parityBuffers });
         return verified;
       } catch (error) {
         if (!isOperatingFailure(error) || signal.aborted) throw error;
@@ -278,9 +280,7 @@ export class ChunkStores {
     replica: NodeNumber,
     { chunk, sizeBytes, checksum }: NamedChunk,
     stripe: Stripe,
-    signal: AbortSignal,
-    allocate: ChunkRequest["allocate"],
-    onCached: OnCached | undefined,
+    into: Pick<ShardSource, "signal" | "allocate" | "onCached" | "parityBuffers">,
   ): Promise<Uint8Array> {
     if (!isValidStripe(stripe) || stripe.sizeBytes !== sizeBytes || stripe.checksum !== checksum)
       throw new QdfsError("CORRUPT", "the stripe does not match the file's head");
@@ -289,9 +289,7 @@ export class ChunkStores {
     return await readStripe(chunk, stripe, {
       timers: this.#runtime.timers,
       hedgeMs,
-      allocate,
-      signal,
-      onCached,
+      ...into,
       fetch: (place, allocate, signal, onCached) =>
         this.#getShard(holderOf(place), shardName(chunk, stripe, place), hedgeMs, signal, { allocate, onCached }),
       isDoubtful: (place) => this.isDoubtful(holderOf(place)),

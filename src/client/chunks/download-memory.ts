@@ -25,8 +25,8 @@ const TURNS = 16;
  */
 const FULLNESS_MAX = { slow: 5 / 8, unknown: 11 / 16, fast: 15 / 16, small: 1 } as const;
 export type DownloadKind = keyof typeof FULLNESS_MAX;
-/** How much memory of finished downloads is pooled for reuse. */
-const KEPT_BYTES_MAX = 32 * MIB;
+/** How much memory of finished downloads is pooled for reuse: the large chunks of two. */
+const KEPT_BYTES_MAX = 64 * MIB;
 
 interface Reclaimable {
   /** Drops what the reader has not taken yet, and gives its memory back. */

@@ -57,8 +57,6 @@ interface ChunkToGet extends ChunkRange, ChunkRead {
   readonly onCached?: OnCached;
   /** How an error message begins: `chunk 3 of /big`. */
   readonly what: string;
-  /** Identifies the download that may go on to read the next range of this chunk. */
-  readonly download?: object;
 }
 
 export interface DownloadOptions<Pinned extends PinnedBytes = never> {
@@ -319,7 +317,7 @@ class ChunkGet {
     const buffers = this.#buffers;
     const allocate = buffers === undefined ? undefined : (sizeBytes: number) => buffers.take(sizeBytes);
     const { onCached } = this.#wanted;
-    this.#ports.stores.get(node, this.#wanted, this.#abort.signal, allocate, onCached).then(
+    this.#ports.stores.get(node, this.#wanted, this.#abort.signal, allocate, onCached, this.#ports.limits.downloads.buffers).then(
       (bytes) => this.#events.push({ node, bytes }),
       (error: unknown) => this.#events.push({ node, error }),
     );

@@ -7,6 +7,7 @@ import { NO_BYTES } from "../base/bytes.ts";
 import { checksumOf } from "../base/checksum.ts";
 import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../base/errors.ts";
 import type { ChunkId } from "../base/ids.ts";
+import type { BufferPool } from "../base/memory/buffer-pool.ts";
 import type { CachedFile, ChunkRequest, Timers } from "../ports.ts";
 import { EventQueue } from "../routing/event-queue.ts";
 import type { Stripe } from "../wire/generated/messages.ts";
@@ -40,6 +41,8 @@ export interface ShardSource {
   readonly onBad: (place: number) => void;
   /** Memory for k shards. After a failure, or if the result is elsewhere, late transfers may still write to it. */
   readonly allocate?: Allocate | undefined;
+  /** Lends the memory for parity shards. The page faults of new memory would cost more than the decoding. */
+  readonly parityBuffers?: Pick<BufferPool, "take" | "give"> | undefined;
   /** Aborts the transfers, so that the read fails. */
   readonly signal?: AbortSignal;
 }
@@ -74,7 +77,10 @@ export async function readStripe(chunk: ChunkId, stripe: Stripe, source: ShardSo
   const failures = new Map<number, unknown>();
 
   const fetch = (place: number, mayDefer: boolean): void => {
-    const allocate: Allocate = (sizeBytes) => (place < k && sizeBytes === shardBytes ? partOf(place) : new Uint8Array(sizeBytes));
+    const allocate: Allocate = (sizeBytes) => {
+      if (sizeBytes !== shardBytes) return new Uint8Array(sizeBytes);
+      return place < k ? partOf(place) : (source.parityBuffers?.take(sizeBytes) ?? new Uint8Array(sizeBytes));
+    };
     let file: CachedFile | undefined;
     const onCached = (found: CachedFile): void => {
       file = found;
@@ -146,6 +152,7 @@ export async function readStripe(chunk: ChunkId, stripe: Stripe, source: ShardSo
 
   const mayBeOverwritten = [...pending].some((place) => place < k); // by a late transfer
   const bytes = assemble(stripe, good, mayBeOverwritten ? new Uint8Array(k * shardBytes) : whole());
+  for (const [place, shard] of good) if (place >= k) source.parityBuffers?.give(shard);
   if (bytes !== undefined) return bytes;
   if (stripe.unchecked && [...good.keys()].some((place) => place >= k)) return await readAroundParity(chunk, stripe, source);
   throw wrongShards(chunk);

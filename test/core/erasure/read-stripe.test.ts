@@ -9,7 +9,10 @@ const CHUNK = Uint8Array.from({ length: 1_001 }, (_, at) => at * 31);
 const { stripe, shards } = encodeStripe(CHUNK, { k: 4, m: 2 });
 
 /** Reads the chunk. `faults` says by place what goes wrong. */
-async function read(faults = {}, { doubtful = [], of = stripe, stored = shards, onCached = undefined } = {}) {
+async function read(
+  faults = {},
+  { doubtful = [], of = stripe, stored = shards, onCached = undefined, parityBuffers = undefined } = {},
+) {
   const runtime = new FakeRuntime(1);
   const [asked, bad, late] = [[], [], []];
   const fetch = async (place, allocate, _signal, defer) => {
@@ -38,6 +41,7 @@ async function read(faults = {}, { doubtful = [], of = stripe, stored = shards, 
     hedgeMs: 100,
     fetch,
     onCached,
+    parityBuffers,
     isDoubtful: (at) => doubtful.includes(at),
     onBad: (at) => bad.push(at),
   };
@@ -107,4 +111,11 @@ test.each([
   [{ 0: "damaged", 2: "NOT_FOUND" }, [0, 1, 2, 3, 4, 5], [2, 0]],
 ])("with %j, the cached shards are read and verified like any others", async (faults, asked, bad) => {
   expect(await read(faults, { onCached: () => expect.unreachable() })).toEqual({ result: CHUNK, asked, bad });
+});
+
+test("the memory of parity shards is reused after decoding, unless a transfer may still write to it", async () => {
+  const [taken, given] = [[], []];
+  const parityBuffers = { take: (size) => taken[taken.push(new Uint8Array(size)) - 1], give: (bytes) => given.push(bytes) };
+  await read({ 0: "NOT_FOUND", 4: "late" }, { parityBuffers });
+  expect(taken.map((bytes) => given.includes(bytes))).toEqual([false, true]);
 });

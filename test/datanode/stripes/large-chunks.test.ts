@@ -11,6 +11,7 @@ import * as kernel from "../../../src/core/erasure/kernel.ts";
 import { KIB, MIB } from "../../../src/core/limits.ts";
 import { chunksOf } from "../../../src/core/wire/extents.ts";
 import { isShardName, isValidStripe } from "../../../src/core/wire/stripe.ts";
+import { BlockReads } from "../../../src/datanode/chunks/block-reads.ts";
 import { collect, someBytes } from "../../client/fakes.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 
@@ -70,8 +71,9 @@ test.each([
 test.each([2, 4])("with %i data shards, a download takes a large chunk in pieces of at most an ordinary chunk", async (k) => {
   await start({ k });
   const [whole, sections] = [spyOn(ChunkStores.prototype, "get"), spyOn(ChunkStores.prototype, "getOfShard")];
+  const questions = spyOn(BlockReads.prototype, "read");
   await expectRange(0, 4 * CHUNK_BYTES - 1);
-  expect(whole).not.toHaveBeenCalled();
+  expect([whole.mock.calls.length, questions.mock.calls.length]).toEqual([0, 1]);
   const fetched = await Promise.all(sections.mock.results.map(({ value }) => value));
   expect(fetched.map(({ length }) => length)).toEqual(Array(4).fill(CHUNK_BYTES));
   await expectRange();
