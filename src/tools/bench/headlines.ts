@@ -6,7 +6,7 @@ import { partName } from "./section.ts";
 /** The README shows these rows, whatever their result. */
 const HEADLINES = [
   { section: "container", where: "one server", rows: /^(put|get) (4 KiB, 32|64 MiB, 2)/ },
-  { section: "four-disks", where: "four disks", rows: /^(put|get) 32 MiB|^with 2\+2.*put/ },
+  { section: "four-disks", where: "four disks", rows: /^(put|get) 32 MiB/ },
   { section: "hdd", where: "modelled hard disk", rows: /^put (100 KiB, 32|128 MiB in parts)|^cold get 128/ },
   { section: "recopy", where: "modelled hard disks", rows: /^rebuild beside/ },
   { section: "cluster", where: "three machines", rows: /^(put|get) (4 KiB, 32|32 MiB)|^with TLS.*put/ },
@@ -14,12 +14,12 @@ const HEADLINES = [
 
 /** The README shows these CPU times after the rates. Each store's figure is a cell of a table, named by its row and column. */
 const CPU_TIMES: readonly CpuTime[] = [
-  ...["three copies", "direct shards", "erasure code"].map(
-    (layout): CpuTime => ({
-      title: `four disks: CPU ms for a put of 32 MiB, ${layout === "erasure code" ? "encoded in the background" : layout}`,
+  ...["1 MiB", "32 MiB"].map(
+    (size): CpuTime => ({
+      title: `four disks: CPU ms for a put of ${size}`,
       section: "layouts",
-      qdfs: ["4 disks: put 32 MiB, CPU ms", layout],
-      minio: ["4 disks: put 32 MiB, CPU ms", "MinIO"],
+      qdfs: [`4 disks: put ${size}, CPU ms`, "direct shards"],
+      minio: [`4 disks: put ${size}, CPU ms`, "MinIO"],
     }),
   ),
   ...["1 disk", "4 disks"].map(

@@ -14,11 +14,14 @@ import { ROOT_KEY } from "../s3-client.ts";
 import type { Scratch } from "../scratch.ts";
 import { type Section, say } from "../section.ts";
 import { MINIO, MINIO_VARIABLES } from "../stores/minio.ts";
+import { defaultStorageFlags } from "../stores/several-disks.ts";
 import { type Machines, type ServerCommand, startMachines } from "../stores/three-machines.ts";
 
 const [SMALL, LARGE] = [putAndGet(4 * KIB, 32), putAndGet(32 * MIB, 3)];
 const LOADS = [putAndGet(4 * KIB, 1)[0], ...SMALL, ...putAndGet(MIB, 16), ...LARGE];
 const DEGRADED_LOADS = [...SMALL, LARGE[1]];
+/** Each of the three machines has two. */
+const DISKS = 6;
 /** The stores get this long to notice a failure. */
 const NOTICE_MS = 10_000;
 /** The stores get this long to finish their background work and come to rest. The idle cost is measured for as long. */
@@ -61,7 +64,12 @@ async function startClusters(
 ): Promise<readonly Machines[]> {
   const secret = join(data, "cluster-secret");
   writeFileSync(secret, run([BINARY, "secret"]), { mode: 0o600 });
-  const qdfs = { name: "qdfs", scheme, flags: ["--cluster-secret-file", secret], variables: ROOT_KEY };
+  const qdfs = {
+    name: "qdfs",
+    scheme,
+    flags: ["--cluster-secret-file", secret, ...defaultStorageFlags(DISKS)],
+    variables: ROOT_KEY,
+  };
   const minio = { name: "MinIO", scheme, flags: [], variables: MINIO_VARIABLES };
   const sides = [
     await startMachines(network, setupOf(`qdfs-${scheme}`, BINARY, cleanup), qdfs),

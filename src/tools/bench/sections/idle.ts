@@ -12,7 +12,7 @@ import { openS3, type S3Client, signedUrl } from "../s3-client.ts";
 import { type Section, say } from "../section.ts";
 import type { Cluster, Setup } from "../store.ts";
 import { MINIO, MINIO_VARIABLES, startMinio } from "../stores/minio.ts";
-import { directoryOf, PORT_OFFSETS } from "../stores/several-disks.ts";
+import { defaultStorageFlags, directoryOf, PORT_OFFSETS } from "../stores/several-disks.ts";
 
 const DISK_COUNTS = [1, 4, 12];
 /** Each load runs for this many turns before it is measured, and as many while it is. */
@@ -83,7 +83,7 @@ async function startQdfs(setup: Setup, disks: number, variables: Record<string, 
   const [address, port] = [await freeAddress(), await freePort(PORT_OFFSETS)];
   const paths = Array.from({ length: disks }, (_, index) => directoryOf(setup, index + 1));
   for (const path of paths) mkdirSync(path);
-  const args = ["server", "--no-console", "--address", address, "--port", String(port), ...paths];
+  const args = ["server", "--no-console", "--address", address, "--port", String(port), ...defaultStorageFlags(disks), ...paths];
   const daemon = new Daemon(setup, "server", args, variables);
   return { client: await openS3(address), pids: () => withDescendants(daemon.pid) };
 }

@@ -15,7 +15,7 @@ import { openS3, ROOT_KEY, type S3Client } from "../s3-client.ts";
 import { type Section, say } from "../section.ts";
 import { type Cluster, type Setup, waitUntil } from "../store.ts";
 import { MINIO, startMinio, WITHOUT_SCANNER } from "../stores/minio.ts";
-import { askServer, directoryOf, PORT_OFFSETS } from "../stores/several-disks.ts";
+import { askServer, defaultStorageFlags, directoryOf, PORT_OFFSETS } from "../stores/several-disks.ts";
 
 const SERVERS = [
   { disks: 4, k: 2, m: 2 },
@@ -27,16 +27,16 @@ const POLL_MS = 2_000;
 const IDLE_MS = 4_000;
 
 type Shape = (typeof SERVERS)[number];
-type Layout = "three copies" | "erasure code" | "direct shards";
+type Layout = "direct shards" | "three copies";
 
 interface Server extends Cluster<S3Client> {
-  /** Resolves when objects of this total size are encoded and checked, and their copies are dropped. */
+  /** Resolves when objects of this total size are stored as shards. */
   settle?(sizeBytes: number): Promise<void>;
   /** Resolves when all data has been scrubbed. */
   scrub?(): Promise<unknown>;
 }
 
-/** The servers run one after the other, because one that encodes in the background would slow down the next one. */
+/** The servers run one after the other, because the background work of one would slow down the next. */
 export const layouts: Section<"seconds" | "mib"> = {
   summary: "one server with several disks beside MinIO",
   defaults: { seconds: 2, mib: 512 },
@@ -44,7 +44,7 @@ export const layouts: Section<"seconds" | "mib"> = {
   async measure({ setupOf, cleanup }, { seconds, mib }) {
     const figures = new Figures();
     for (const shape of SERVERS)
-      for (const name of ["MinIO", "three copies", "erasure code", "direct shards"] as const) {
+      for (const name of ["MinIO", "direct shards", "three copies"] as const) {
         say(`${shape.disks} disks, ${name}`);
         await using own = cleanup.use(new AsyncDisposableStack());
         const executable = name === "MinIO" ? await executableOf(MINIO, say) : BINARY;
@@ -57,7 +57,7 @@ export const layouts: Section<"seconds" | "mib"> = {
   },
 };
 
-/** MinIO has its default code, 2+2. qdfs has its default of three copies, and then the same code. */
+/** Both stores have their default code, 2+2. Then qdfs has three copies. */
 export const fourDisks: Section<"rounds" | "seconds"> = {
   summary: "the speed of one server with four disks beside MinIO",
   defaults: { rounds: 3, seconds: 1 },
@@ -69,8 +69,8 @@ export const fourDisks: Section<"rounds" | "seconds"> = {
     const minio = await startMinio(setupOf("MinIO", await executableOf(MINIO, say), cleanup), shape.disks);
     await prepare(minio.client, loads);
     for (const [layout, condition] of [
-      ["three copies", ""],
-      ["direct shards", "with 2+2 and direct shards, "],
+      ["direct shards", ""],
+      ["three copies", "with three copies, "],
     ] as const) {
       await using own = cleanup.use(new AsyncDisposableStack());
       const qdfs = await startQdfs(setupOf(layout.replaceAll(" ", "-"), BINARY, own), shape, layout);
@@ -91,9 +91,7 @@ export const fourDisks: Section<"rounds" | "seconds"> = {
 async function startQdfs(setup: Setup, { disks, k, m }: Shape, layout: Layout): Promise<Server> {
   const [address, port] = [await freeAddress(), await freePort(PORT_OFFSETS)];
   const args = ["server", "--no-console", "--address", address, "--port", String(port)];
-  if (layout === "three copies") args.push("--storage", "copies");
-  else args.push("--storage", `${k}+${m}`, "--drop-copies-after", "1s", "--accept-risk");
-  if (layout === "erasure code") args.push("--no-direct-shards");
+  args.push(...(layout === "three copies" ? ["--storage", "copies"] : defaultStorageFlags(disks)));
   const paths = Array.from({ length: disks }, (_, index) => directoryOf(setup, index + 1));
   for (const path of paths) mkdirSync(path);
   const daemon = new Daemon(setup, "server", [...args, ...paths], ROOT_KEY);

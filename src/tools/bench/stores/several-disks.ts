@@ -111,6 +111,11 @@ async function start(setup: Setup, count: number, flags: readonly string[], vari
   return { daemon, client, disks, lastDisk, storedBytes: () => storedBytesOn(lastPath), startWithEmptyDisk };
 }
 
+/** The storage that a start without flags chooses for so many disks. Directories of one file system would keep copies. */
+export function defaultStorageFlags(disks: number): readonly string[] {
+  return disks < 4 ? [] : ["--storage", disks < 6 ? "2+2" : "4+2"];
+}
+
 export function directoryOf({ dataDir }: Setup, number: number): string {
   return join(dataDir, `disk${number}`);
 }
