@@ -132,9 +132,7 @@ export class SyncCommand extends WriteCommand {
       const swept = (await this.#sweptFromTop(client, source, other, target).catch(ignoreFailure)) ?? [];
       await warnBefore(other, output, deletion, swept);
       const lacks = new LackingProperties();
-      const local = [from, to].find(({ isLocal }) => isLocal);
-      const tree = local ? resolve(local.locationOf("")) : `${other.map.clusterId}:${to.locationOf("")}`;
-      const known = this.byChecksum ? undefined : new KnownCopies(join(defaultCacheDir(process.env), "sync"), tree);
+      const known = this.#knownCopies(from, to, other);
       using _saving = savedAtEnd(known, output);
       const report = await copyTree({ source: from, target: to }, output, {
         same: this.byChecksum ? "content and mode" : "content and time",
@@ -151,6 +149,14 @@ export class SyncCommand extends WriteCommand {
       if (output.options.json) output.row({ event: "done", ...report.totals, ...(lacks.text !== "" && { lacks: lacks.kinds }) });
       return report.finish();
     });
+  }
+
+  /** The record of the local directory, or else of the target. */
+  #knownCopies(from: TreeSide, to: TreeSide, { map }: Client): KnownCopies | undefined {
+    if (this.byChecksum) return undefined;
+    const local = [from, to].find(({ isLocal }) => isLocal);
+    const tree = local ? resolve(local.locationOf("")) : `${map.clusterId}:${to.locationOf("")}`;
+    return new KnownCopies(join(defaultCacheDir(process.env), "sync"), tree);
   }
 
   /** See `sweptBySync`. `client` belongs to the source, and `other` to the target. */
