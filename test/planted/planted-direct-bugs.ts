@@ -78,7 +78,9 @@ export const DIRECT_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   {
     name: "writer-marks-its-parity-checked",
     wrong: "a replica keeps the marks that a writer has put on its stripe (P68)",
-    edits: [writers("withMarks(given, { parityChecked: true });", "{ ...given, parityChecked: true };")],
+    edits: [
+      writers("withMarks(given, { parityChecked: true, ...(trusted && { trusted }) });", "{ ...given, parityChecked: true };"),
+    ],
     test: "test/datanode/stripes/checked-parity.test.ts",
     testName: "marks that a writer",
   },

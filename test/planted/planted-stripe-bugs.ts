@@ -97,7 +97,7 @@ export const STRIPE_BUGS: readonly PlantedBug[] = [
     name: "returned-holder-not-asked",
     wrong: "a holder that is back, perhaps on an older copy of its disk, is not asked to vouch again (P35, P43)",
     edits: [
-      stripes("this.audit.again(); this.#collector.lookAgain();", "this.#collector.lookAgain();"),
+      stripes("this.audit.again(); this.collector.lookAgain();", "this.collector.lookAgain();"),
       stripes("!incarnations.has(run?.id))) this.audit.again();", "!incarnations.has(run?.id))) return;"),
       editIn("datanode/stripes/stripe-timing")("auditIntervalMs: 3_600_000", "auditIntervalMs: 3_600_000_000"),
     ],

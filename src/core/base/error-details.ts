@@ -61,7 +61,7 @@ const BY_CODE = {
   // `sqlite`: the error code of SQLite. `damaged`: a stored value is invalid.
   // `isKnown`: the DataNode has recorded the damage, and goes on serving what is intact.
   DATA_DIR_UNUSABLE: { isKnown: "boolean", sqlite: "string", damaged: "boolean", isPartlyEncrypted: "boolean" },
-  // `isFreeing`: the DataNode is making room by purging deleted data (P60), or by encoding.
+  // `isFreeing`: the disk is nearly full, but purging (P60), encoding or the end of other writes may let this one in.
   OVERLOADED: { isFreeing: "boolean" },
   // `expectsRoom`: whether waiting may help, because the coordinator's own disk may soon have room again, or a holder of a chunk
   // may return.

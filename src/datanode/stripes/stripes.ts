@@ -76,6 +76,7 @@ export class Stripes {
         const isShard = isShardName(name);
         if (isShard && owner === "") return shards.put(name, body);
         return this.uploads.admit(
+          name,
           () => (isShard ? shards.put(name, body, true) : chunks.putChunk(name, owner, body, checksum)),
           () => (isShard ? parts.store.shardBytes(name) !== undefined : chunks.held(name).length > 0),
         );

@@ -8,8 +8,9 @@ import { codeOf, QdfsError, withDetails } from "../../core/base/errors.ts";
 import { codeFreesSpace, formatComingSpace } from "../../core/cluster/capacity/coming-space.ts";
 import { shortestDropTimeMs } from "../../core/cluster/capacity/storage.ts";
 import type { ChunkFiles } from "../../core/datanode-ports.ts";
-import { FREE_BYTES_MIN } from "../../core/limits.ts";
+import { FREE_BYTES_MIN, LARGE_CHUNK_FACTOR } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
+import { isShardName } from "../../core/wire/stripe.ts";
 import { NO_ROOM } from "../health/alarms.ts";
 import type { RepairSpace } from "../health/repair-space.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
@@ -32,7 +33,8 @@ export interface UploadGateParts {
 
 export class UploadGate {
   readonly #parts: UploadGateParts;
-  #inFlight = 0;
+  /** An estimate, because the size of a write is known only at its end. */
+  #inFlightBytes = 0;
   /** Since when the disk has been low, and has had copies to drop (monotonic). */
   #freeingSinceMs: number | undefined;
 
@@ -57,21 +59,24 @@ export class UploadGate {
    * Runs the write of a chunk or shard. One that `isStored` already needs no space.
    * @throws QdfsError STORAGE_FULL; OVERLOADED: the writer should try again; and what `write` throws
    */
-  async admit<Result>(write: () => Promise<Result>, isStored: () => boolean): Promise<Result> {
+  async admit<Result>(name: string, write: () => Promise<Result>, isStored: () => boolean): Promise<Result> {
     const { files, maps } = this.#parts;
+    const { policy, storage } = maps.map;
+    // A large chunk arrives as a copy if its shards could not be stored, which is common on a nearly full disk.
+    const sizeBytes = policy.chunkSizeBytes * (storage?.directShards && !isShardName(name) ? LARGE_CHUNK_FACTOR : 1);
     const freeBytes = files.freeBytes();
     if (freeBytes < FREE_BYTES_MIN) {
       if (!isStored()) throw this.#refusal(new QdfsError("STORAGE_FULL", NO_ROOM));
-    } else if (freeBytes - this.#inFlight * maps.map.policy.chunkSizeBytes < 0.75 * FREE_BYTES_MIN) {
-      throw new QdfsError("OVERLOADED", "the disk is nearly full, so it takes only a few chunks at a time");
+    } else if (freeBytes - this.#inFlightBytes < 0.75 * FREE_BYTES_MIN) {
+      throw new QdfsError("OVERLOADED", "the disk is nearly full, so it takes only a few chunks at a time", { isFreeing: true });
     }
-    this.#inFlight += 1;
+    this.#inFlightBytes += sizeBytes;
     try {
       return await write();
     } catch (error) {
       throw codeOf(error) === "STORAGE_FULL" ? this.#refusal(error) : error;
     } finally {
-      this.#inFlight -= 1;
+      this.#inFlightBytes -= sizeBytes;
     }
   }
 
