@@ -147,8 +147,10 @@ export class ShardCollector {
     const { runtime, shards, stripeTiming } = this.#parts;
     const nowMs = runtime.clock.monotonicMs();
     const recent = unneeded.filter((shard) => nowMs - shards.writtenAtMs(shard) < stripeTiming.writerGraceMs);
-    for (const shard of recent) this.#spared.add(shard);
-    if (recent.length > 0) this.#sparedUntilMs = nowMs + stripeTiming.writerGraceMs;
+    for (const shard of recent) {
+      this.#spared.add(shard);
+      this.#sparedUntilMs = Math.max(this.#sparedUntilMs, shards.writtenAtMs(shard) + stripeTiming.writerGraceMs);
+    }
     return unneeded.filter((shard) => !this.#spared.has(shard));
   }
 

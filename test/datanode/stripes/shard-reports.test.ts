@@ -4,6 +4,8 @@ import type { Client } from "../../../src/client/client.ts";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
 import { isShardName } from "../../../src/core/wire/stripe.ts";
+import { stripeTiming } from "../../../src/datanode/stripes/stripe-timing.ts";
+import { LyingWriter } from "../../../src/verify/sim/lying-writer.ts";
 import { someBytes } from "../../client/fakes.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 
@@ -91,6 +93,19 @@ test("a damaged shard of a file that is then purged does not count as repaired",
   cluster.runtime.advance(15_000);
   const report = await cluster.until(client.scrub(2));
   expect(report).toMatchObject({ found: 1, repaired: 0, unrepaired: 0, findings: [{ repaired: false, isObsolete: true }] });
+});
+
+test("the leftovers of a writer keep a change of the storage waiting only until their own grace period ends", async () => {
+  await start();
+  cluster.runtime.advance(15_000);
+  const writer = new LyingWriter(cluster.rawClient("liar"), cluster.map);
+  await cluster.until(writer.sendShards(writer.encode()));
+  await cluster.until(client.setStorage({ k: 2, m: 2, dropCopiesAfterMs: 1_000 }));
+  const isSettled = async () => (await cluster.until(client.status())).storage.settled;
+  cluster.runtime.advance(stripeTiming().writerGraceMs - 2_000);
+  expect(await isSettled()).toBe(false);
+  cluster.runtime.advance(5_000);
+  expect([await isSettled(), storedBytes()]).toEqual([true, 2 * FILE_BYTES]);
 });
 
 test("the total of a scrub includes what is stored after it has begun", async () => {
