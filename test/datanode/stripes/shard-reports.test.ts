@@ -27,7 +27,7 @@ async function start() {
 
 const shardsAt = (node: number) => cluster.disk(node).files.names().filter(isShardName);
 const storedBytes = () =>
-  NODES.map((node) => cluster.disk(node).files).reduce((sum, files) => sum + files.bytesMax - files.freeBytes(), 0);
+  NODES.map((node) => cluster.disk(node).files).reduce((sum, files) => sum + (files.bytesMax - files.freeBytes()), 0);
 const refuseShards = (node: number) =>
   spyOn(cluster.member(node).node.stripes.shards, "put").mockRejectedValue(new QdfsError("STORAGE_FULL", "no room"));
 
