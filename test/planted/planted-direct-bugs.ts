@@ -60,7 +60,7 @@ export const DIRECT_BUGS: readonly PlantedBug[] = [
     wrong: "the scrub passes over a stripe of which only the fingerprints were checked (P68)",
     edits: [editIn("datanode/repair/scrub")("if (isOurs) this.#stripeBytes +=", "if (!isOurs) this.#stripeBytes +=")],
     recipe,
-    seed: 56_000_008,
+    seed: 11_000_011,
   },
   {
     name: "every-writer-trusted",

@@ -91,7 +91,7 @@ export class ShardCollector {
     else for (const shard of shards) this.#hinted.add(shard);
   }
 
-  /** Resolves when the shards that were reported so far have been deleted, or must stay. Later reports cannot delay it for long. */
+  /** Resolves when the shards that were reported so far have been deleted, or must stay. Later reports do not delay it. */
   async drain(): Promise<void> {
     const goal = this.#batches.begun + Math.ceil(this.#hinted.size / SHARDS_ASKED_MAX);
     this.worker.wake();

@@ -174,7 +174,7 @@ export class Stripes {
     return { count: Math.max(0, incomplete - this.#reported.size), findings };
   }
 
-  /** Asks the replicas which files these damaged shards belong to. A file that none of them names is asked for again next time. */
+  /** Asks the replicas which files these damaged shards belong to. Without an answer, the next call asks again. */
   async nameFiles(faults: readonly RecordedFault[]): Promise<void> {
     const { holders, maps, peers, runtime } = this.#parts;
     const unnamed = faults.filter(({ what, path, isObsolete }) => what === "shard" && path === "" && !isObsolete);

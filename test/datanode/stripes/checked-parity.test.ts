@@ -1,5 +1,5 @@
 /** Parity that is checked by fingerprints before the acknowledgement (P68), in a simulated cluster without random faults. */
-import { afterEach, beforeAll, beforeEach, expect, spyOn, test } from "bun:test";
+import { afterEach, beforeAll, beforeEach, expect, type Mock, spyOn, test } from "bun:test";
 import { ChunkChooser } from "../../../src/client/chunks/chunk-chooser.ts";
 import { ChunkStores } from "../../../src/client/chunks/chunk-stores.ts";
 import type { Client } from "../../../src/client/client.ts";
@@ -19,8 +19,8 @@ let client: Client;
 beforeAll(() => warmUpChecksums(8));
 afterEach(() => expect(cluster.fatal).toEqual([]));
 
-/** The cluster is open, but its client counts as one with a writer's token, unless a test restores this. */
-let distrust: { mockRestore(): void };
+/** Every client counts as one with a writer's token, unless a test says otherwise. */
+let distrust: Mock<typeof access.isTrustedWriter>;
 beforeEach(() => {
   distrust = spyOn(access, "isTrustedWriter").mockReturnValue(false);
 });
@@ -144,7 +144,7 @@ test.each(["wrong-parity", "claims-checked", "short-shard", "withheld-shard"])(
 );
 
 test("a replica drops the marks that a writer has put on its stripe", async () => {
-  distrust.mockRestore();
+  distrust.mockReturnValue(true);
   await start();
   const writer = liar();
   const written = writer.encode();

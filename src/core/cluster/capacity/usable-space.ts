@@ -42,8 +42,8 @@ export function usableSpaceOf(map: ClusterMap, limits: readonly SpaceLimit[]): U
 }
 
 /**
- * The bytes that each DataNode stores for each byte of a large file, while these DataNodes are full. A chunk with a full holder is
- * stored as copies. Undefined if a partition has too few replicas with room, so that large puts fail.
+ * The bytes that each DataNode stores for each byte of a large file, while these DataNodes are full. A chunk with a full holder
+ * is stored as copies. Undefined if a partition has too few replicas with room, so that large puts fail.
  */
 function sharesWithout(
   { storage, policy }: ClusterMap,
