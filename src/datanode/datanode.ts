@@ -28,6 +28,8 @@ import type {
   GiveUpRequest,
   Hello,
   MapReply,
+  NameBelowReply,
+  NameBelowRequest,
   PurgeReply,
   PurgeRequest,
   ReinstateReply,
@@ -47,7 +49,7 @@ import { reportMissingContent } from "./chunks/missing-content.ts";
 import { knownSuperNodes } from "./membership/supernodes.ts";
 import { sampleChunkFiles } from "./repair/file-sample.ts";
 import type { Repairs } from "./repair/repairs.ts";
-import { bucketNames } from "./replica/bucket-names.ts";
+import { bucketNames, nameBelow } from "./replica/bucket-names.ts";
 import type { Reply } from "./replica/commit-batch.ts";
 import type { Stripes } from "./stripes/stripes.ts";
 
@@ -264,6 +266,10 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
 
   bucketNames({ after }: BucketNamesRequest, caller?: Caller): Promise<BucketNamesReply> {
     return bucketNames({ store: this.#given.store, replica: this.#parts.replica }, after, caller);
+  }
+
+  nameBelow({ marker }: NameBelowRequest, caller?: Caller): Promise<NameBelowReply> {
+    return nameBelow({ store: this.#given.store, replica: this.#parts.replica }, marker, caller);
   }
 
   purge(request: PurgeRequest): Promise<PurgeReply> {

@@ -30,11 +30,7 @@ export function parseTarget(text: string): Target {
   return { path: parseFilePath(text), directory: false };
 }
 
-/**
- * The path of the file to write. Only the catalogue knows whether the target is a directory. If it does not answer, the target is
- * treated as a file, because files must remain writable while the SuperNode is down.
- * @throws QdfsError BAD_PATH, and what listing throws
- */
+/** The path of the file to write. @throws QdfsError BAD_PATH, and what listing throws */
 export async function resolveTarget(client: FileAccess, output: Output, target: Target, sourceName: string): Promise<Path> {
   if (target.directory || (await looksLikeDirectory(client, output, target.path))) return joinPath(target.path, sourceName);
   return target.path;

@@ -25,16 +25,27 @@ const UNKNOWN: readonly ErrorCode[] = [
   "QUORUM_UNAVAILABLE",
 ];
 
-/** As isDirectory. False, with a notice, if that cannot be found out now: files must remain writable while servers are down. */
+/**
+ * As isDirectory, but the DataNodes are asked if the catalogue cannot say. False, with a notice, if they cannot either: a file
+ * must remain writable while its own replicas are up.
+ */
 export async function looksLikeDirectory(client: FileAccess, output: Reporter, path: Path): Promise<boolean> {
   try {
-    return await isDirectory(client, path);
+    return await isDirectory(client, path).catch(async (error: unknown) => {
+      if (!isUnknown(error)) throw error;
+      if (await exists(client, markerOf(path))) return true;
+      if (!isDirect(client)) throw error;
+      return await client.hasNamesBelow(markerOf(path));
+    });
   } catch (error) {
-    const code = codeOf(error);
-    if (code === undefined || !UNKNOWN.includes(code)) throw error;
-    output.notice(`cannot check whether ${typedName(path)} is a directory (${code}); treating it as a file`);
+    if (!isUnknown(error)) throw error;
+    output.notice(`cannot check whether ${typedName(path)} is a directory (${codeOf(error)}); treating it as a file`);
     return false;
   }
+}
+
+function isUnknown(error: unknown): boolean {
+  return UNKNOWN.some((code) => code === codeOf(error));
 }
 
 /** True if something is below the path, or its marker exists. @throws what listing throws */

@@ -121,7 +121,10 @@ test("a missing directory is told from an existing one, and only an outage makes
   const root = (await stored(["a"])).locationOf("");
   expect(await codeFrom(refuseMissing(s3.client, root))).toBeUndefined();
   expect(await codeFrom(refuseMissing(s3.client, "/missing"))).toBe("NOT_FOUND");
-  const [down, damaged] = [{ list: failWith("CLUSTER_UNREACHABLE") }, { list: failWith("CORRUPT") }];
+  const [down, damaged] = [
+    { list: failWith("CLUSTER_UNREACHABLE"), get: failWith("QUORUM_UNAVAILABLE") },
+    { list: failWith("CORRUPT") },
+  ];
   expect(await isDirectory(down, "/")).toBe(true);
   expect(await looksLikeDirectory(down, OUTPUT, root)).toBe(false);
   expect(await codeFrom(looksLikeDirectory(damaged, OUTPUT, root))).toBe("CORRUPT");

@@ -5860,6 +5860,36 @@ function writeBucketNamesReply(w: DirectWriter, m: Message): void {
   if (m.names != null) for (const value of m.names) w.uint32(10).string(value);
   if (m.more != null) w.uint32(16).bool(m.more);
 }
+function readNameBelowRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { marker: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.marker = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeNameBelowRequest(w: DirectWriter, m: Message): void {
+  if (m.marker != null) w.uint32(10).string(m.marker);
+}
+function readNameBelowReply(r: StrictReader, outer: number): Message {
+  const m: Message = { name: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.name = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeNameBelowReply(w: DirectWriter, m: Message): void {
+  if (m.name != null) w.uint32(10).string(m.name);
+}
 function readGiveUpRequest(r: StrictReader, outer: number): Message {
   const m: Message = { path: "" };
   while (r.pos < r.len) {
@@ -6583,6 +6613,8 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   ConfirmRestoreReply: { read: readConfirmRestoreReply, write: writeConfirmRestoreReply },
   BucketNamesRequest: { read: readBucketNamesRequest, write: writeBucketNamesRequest },
   BucketNamesReply: { read: readBucketNamesReply, write: writeBucketNamesReply },
+  NameBelowRequest: { read: readNameBelowRequest, write: writeNameBelowRequest },
+  NameBelowReply: { read: readNameBelowReply, write: writeNameBelowReply },
   GiveUpRequest: { read: readGiveUpRequest, write: writeGiveUpRequest },
   GiveUpReply: { read: readGiveUpReply, write: writeGiveUpReply },
   ReinstateRequest: { read: readReinstateRequest, write: writeReinstateRequest },
