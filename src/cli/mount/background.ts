@@ -16,7 +16,7 @@ import { formatReady, type MountReady, type MountSettings } from "./settings.ts"
 
 /** The fields of the command that the child gets as flags. */
 const PASSED_ON = [
-  ...["readOnly", "at", "allowOther", "uid", "gid", "noVersions", "localLocks", "noExec", "suid", "timeout", "wait"],
+  ...["readOnly", "at", "partial", "allowOther", "uid", "gid", "noVersions", "localLocks", "noExec", "suid", "timeout", "wait"],
   ...["cache", "cacheSize", "spool", "spoolSize", "logFormat", "verbose"],
 ] as const;
 const SAID_BYTES_MAX = 64 * 1024;

@@ -15,6 +15,7 @@ const SWITCHES: ReadonlyMap<string, readonly [flag: string, isOn: boolean]> = ne
   ["allow_other", ["--allow-other", true]],
   ["no_versions", ["--no-versions", true]],
   ["local_locks", ["--local-locks", true]],
+  ["partial", ["--partial", true]],
   ["verbose", ["--verbose", true]],
 ]);
 const VALUES: readonly string[] = [

@@ -5,6 +5,8 @@ import type { MountOptions } from "../../frontends/mount/types.ts";
 export interface MountSettings extends Omit<MountOptions, "by" | "host" | "atMs">, Omit<AttachOptions, "point"> {
   readonly mountpoint: string;
   readonly at: string | undefined;
+  /** Mount a past that is no longer whole. */
+  readonly isPartial: boolean;
   readonly cache: string | undefined;
   readonly cacheBytes: number;
   readonly spool: string | undefined;

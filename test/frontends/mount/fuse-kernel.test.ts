@@ -114,18 +114,16 @@ describe.if(canMount)("a mount", () => {
     fs.rmSync(hidden);
   });
 
-  test.if(LONG)("in the background, gets --local-locks, and warns of an inexact past even if it is quiet or fails", async () => {
+  test.if(LONG)("in the background, gets --local-locks, and mounts a past that is not whole only on request", async () => {
     await using point = new MountPoint();
     const places = ["--log-file", join(cluster.dir, "past.log"), "--cache", join(cluster.dir, "past")];
     const command = ["mount", "/shared", point.path, "--background", "--local-locks", "-q", ...places];
-    expect((await fails(cluster, Exit.NOT_FOUND, [...command, "--at", "9d"])).stderr).toStartWith(
-      "files of that time may be missing",
-    );
     await cluster.ok(["put", "-", "/shared/purged"], { stdin: "lost" });
     const at = new Date().toISOString();
     for (const verb of ["rm", "purge"]) await cluster.ok([verb, "/shared/purged"]);
-    const { stdout, stderr } = await cluster.ok([...command, "--at", at, "--json"]);
-    expect(JSON.parse(stderr).warning.inexact).toContain("whole only since");
+    expect((await fails(cluster, Exit.INCOMPLETE, [...command, "--at", at])).stderr).toMatch(/whole only since.*--partial/s);
+    expect(mountAt(point.path)).toBeUndefined();
+    const { stdout } = await cluster.ok([...command, "--at", at, "--partial", "--json"]);
     expect(fs.readFileSync(`/proc/${JSON.parse(stdout.toString()).pid}/cmdline`, "utf8")).toContain("--local-locks");
     await point.unmount();
   });

@@ -48,6 +48,9 @@ export class MountCommand extends ClientCommand {
   readonly background = Option.Boolean("--background", false, { description: "return as soon as it is mounted" });
   readonly readOnly = Option.Boolean("--read-only", false, { description: "mount read-only" });
   readonly at = atFlag("the directory, read-only,");
+  readonly partial = Option.Boolean("--partial", false, {
+    description: "with --at, mount even if files of that time may be missing",
+  });
   readonly allowOther = Option.Boolean("--allow-other", false, {
     description: "allow access by all users of this machine, subject to file permissions",
   });
@@ -105,6 +108,7 @@ export class MountCommand extends ClientCommand {
   #settings(): MountSettings {
     const root = parseDirectoryPath(this.directory);
     checkMoment(this.at);
+    if (this.partial && this.at === undefined) throw new QdfsError("BAD_USAGE", "--partial is for --at");
     const spoolBytes = parseSize(this.spoolSize);
     if (spoolBytes < SPOOL_BYTES_MIN)
       throw new QdfsError("BAD_USAGE", `--spool-size must be at least ${formatRoundSize(SPOOL_BYTES_MIN)}`);
@@ -116,6 +120,7 @@ export class MountCommand extends ClientCommand {
       source: this.fsname || `${this.cluster ?? "qdfs"}:${root}`,
       isReadOnly: this.readOnly || this.at !== undefined,
       at: this.at,
+      isPartial: this.partial,
       hasVersions: !this.noVersions,
       sharesLocks: !this.localLocks,
       allowsOthers: this.allowOther,
