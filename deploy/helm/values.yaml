@@ -48,6 +48,10 @@ quorum:
 # Whether a new release takes the erasure code 2+2 from four DataNodes, and 4+2 from six. Later, use `qdfs storage set`.
 chooseErasureCode: true
 
+# Gives --yes to the SuperNodes and the backup, so that a shorter QDFS_TOMBSTONE_GRACE or backup.keep applies even if that deletes
+# data at once. Turn it off again when the change has been applied.
+allowPurge: false
+
 supernode:
   # 1, 3 or 5. 0: as many as are installed, and at first 3. A new one needs the recovery key.
   replicas: 0

@@ -156,6 +156,14 @@ describe.if(LONG)("the Helm chart", () => {
       expect(env.find(({ name }) => name === "AWS_SECRET_ACCESS_KEY").valueFrom.secretKeyRef.name).toBe("mine");
     });
 
+    test.each([false, true])("allowPurge=%p decides whether the SuperNodes and the backup get --yes", async (isAllowed) => {
+      const objects = await render(`backup.to=s3://far/store,backup.existingSecret=mine,allowPurge=${isAllowed}`);
+      const specOf = (name: string) => objects.find((one) => one?.metadata.name === name && /Set|Job/.test(one.kind)).spec;
+      const [{ command }] = specOf("qdfs-supernode").template.spec.containers;
+      const [{ args }] = specOf("qdfs-backup").jobTemplate.spec.template.spec.containers;
+      expect([command.includes("--yes"), args.includes("--yes")]).toEqual([isAllowed, isAllowed]);
+    });
+
     test("replaces the gateways when a provider changes, and accepts the values of a release without providers", async () => {
       const podOf = async (values: string) => (await render(values)).find((one) => one?.kind === "Deployment").spec.template;
       expect(await podOf("oidc.providers.ci.client-id=one")).not.toEqual(await podOf("oidc.providers.ci.client-id=other"));

@@ -8,11 +8,11 @@ other_supernodes() { tr , '\n' </config/supernodes | grep -v "^$POD\." | paste -
 
 bash /config/check-volume.sh
 if grep -qsE '"clusterId": *"[^"]' "$QDFS_DATA/identity.json"; then
-  if is_chosen; then exec qdfs supernode --secure --without-others; fi
-  exec qdfs supernode --secure
+  if is_chosen; then exec qdfs supernode "$@" --secure --without-others; fi
+  exec qdfs supernode "$@" --secure
 fi
 if [[ $POD == *-0 && ! -s /admin/token ]] && ! bash /config/any-ready.sh "$(other_supernodes)"; then
-  exec qdfs supernode --secure --quorum "$(</config/quorum)"
+  exec qdfs supernode "$@" --secure --quorum "$(</config/quorum)"
 fi
 
 cat >&2 <<TEXT
@@ -25,9 +25,9 @@ for (( ; ; )); do
   others=$(other_supernodes)
   if [ -s /recovery/key ]; then
     if [ -z "$others" ] || is_chosen; then
-      exec qdfs supernode --recover-from "$(</config/datanodes)" --recovery-key-file /recovery/key
+      exec qdfs supernode "$@" --recover-from "$(</config/datanodes)" --recovery-key-file /recovery/key
     fi
-    if bash /config/any-ready.sh "$others"; then exec qdfs supernode --join "$others" --recovery-key-file /recovery/key; fi
+    if bash /config/any-ready.sh "$others"; then exec qdfs supernode "$@" --join "$others" --recovery-key-file /recovery/key; fi
   fi
   sleep 2
 done

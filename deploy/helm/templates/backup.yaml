@@ -48,6 +48,9 @@ spec:
                 {{- with $backup.keep }}
                 - {{ printf "--keep=%s" . | quote }}
                 {{- end }}
+                {{- if .Values.allowPurge }}
+                - --yes
+                {{- end }}
               env:
                 - { name: QDFS_SUPERNODE, valueFrom: { secretKeyRef: { name: {{ $name }}-admin, key: token } } }
                 - { name: QDFS_BACKUP_KEY_FILE, value: /backup-key/key }
