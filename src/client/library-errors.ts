@@ -4,11 +4,7 @@ import { QdfsError } from "../core/base/errors.ts";
 
 const PHRASES: readonly (readonly [RegExp, string])[] = [
   [/with --supernode HOST:PORT or/, 'with connect({ addresses: ["HOST:PORT"] }) or'],
-  [/Log in with (a token): qdfs login/, "Give $1 to connect, as its address"],
-  [/log in with (a token of that cluster): qdfs login/, "give $1 to connect"],
-  [/write \/.*@V for an earlier version/s, "pass the number of an earlier version"],
-  [/, (make the bucket private .*), or give the command --accept-wider-access/, ", or $1"],
-  [/ \(--keep\)/, ""],
+  [/(?<=token[^.:]*): qdfs login/, ": pass it to connect as the address"],
 ];
 
 /** The flags that are options of a method. A whole command keeps its flags: it is for an administrator, and works as it is. */

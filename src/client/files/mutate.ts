@@ -467,7 +467,7 @@ function refusalError({ path, precondition, change }: Mutation, { refusal, versi
     case "ACCESS_DENIED":
       if (change.discard?.takesBack)
         return new QdfsError(refusal, `an editor may discard only what it has just written to ${path}`, { path });
-      return new QdfsError(refusal, `the bucket of ${path} keeps its past (--keep), and this token cannot move its window`, {
+      return new QdfsError(refusal, `the bucket of ${path} keeps its past, and this token cannot move its window`, {
         path,
         hint: "delete the version with a token for the whole bucket",
       });

@@ -44,8 +44,12 @@ export async function restore(
   const { head } = await readStrong(ports, { path, version: 0, want: "head", budgetMs });
   if (head === undefined || head.current.version === 0) throw new QdfsError("NOT_FOUND", `${path} does not exist`, { path });
   if (!head.current.tombstone) {
-    const hint = `\`${shellCommand`qdfs versions ${typedName(path)}`}\` lists the versions`;
-    throw new QdfsError("BAD_USAGE", `${path} is not deleted: write ${path}@V for an earlier version`, { hint });
+    const [versions, restore] = [
+      shellCommand`qdfs versions ${typedName(path)}`,
+      shellCommand`qdfs restore ${`${typedName(path)}@1`}`,
+    ];
+    const hint = `\`${versions}\` lists the versions, and \`${restore}\` restores the first`;
+    throw new QdfsError("BAD_USAGE", `${path} is not deleted: give the number of an earlier version`, { hint });
   }
   const isContent = ({ tombstone }: Version) => !tombstone;
   const last = head.history.find(isContent) ?? (await versionsOf(ports, path, options)).find(isContent);

@@ -133,13 +133,15 @@ test("errors advise what a program can do, and no flags", async () => {
       connect({ addresses: [NOBODY], cacheDir: null }),
       client.restore("/present", 0),
       fromServer(LOGIN_ADVICE),
+      fromServer("this cluster has new keys, and this needs a new token: qdfs login"),
       fromServer("Use --accept-risk to continue"),
     ].map(failureOf),
   );
   expect(failures).toEqual([
     expect.stringContaining("connect({ addresses"),
-    expect.stringContaining("pass the number of an earlier version"),
-    expect.stringContaining("Give a token to connect"),
+    expect.stringContaining("give the number of an earlier version"),
+    expect.stringContaining("pass it to connect as the address"),
+    expect.stringContaining("a new token: pass it to connect"),
     expect.stringContaining("Use the option acceptRisk"),
   ]);
   expect(failures.join()).not.toContain("--");

@@ -91,9 +91,11 @@ export async function refuseWiderCopy(
   const { bucket } = target;
   const close = shellCommand`qdfs bucket set ${bucket} --public none`;
   const why = `it lets anybody ${andList(opened)} objects that are not known to be public at the source`;
+  // Mounts and the library, which get NOT_ALLOWED, cannot accept wider access.
+  const orAccept = code === "WRONG_STATE" ? ", or give the command --accept-wider-access" : "";
   throw new QdfsError(code, `nothing was copied into the bucket ${bucket}, because ${why}`, {
     bucket,
-    hint: `choose another target, make the bucket private with \`${close}\`, or give the command --accept-wider-access`,
+    hint: `choose another target, or make the bucket private with \`${close}\`${orAccept}`,
   });
 }
 
