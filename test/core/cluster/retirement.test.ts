@@ -1,6 +1,6 @@
 /** When a machine may be retired, which accounts are its own, and when it knows that it has left. */
 import { expect, test } from "bun:test";
-import { formatSecretsLeft, keepsAccountsOf } from "../../../src/cli/machines/departure.ts";
+import { formatSecretsLeft, keepsAccountsOf, revokeMachine } from "../../../src/cli/machines/departure.ts";
 import { accountsOf } from "../../../src/core/cluster/membership/machines.ts";
 import { planRetirement } from "../../../src/core/cluster/membership/retirement.ts";
 import { Standing } from "../../../src/core/wire/generated/messages.ts";
@@ -106,4 +106,15 @@ test("an empty machine waits only if nobody lists it, it has no DataNode, and so
   expect(mayBeRetired("d", listing("abcd"), mapOf("abc", { gone }))).toBe(false);
   expect(mayBeRetired("d", listing("abc"), mapOf("abcd", { gone }))).toBe(false);
   expect(mayBeRetired("d", listing("abc"), mapOf("abc"))).toBe(false);
+});
+
+test("the retirement of a machine is incomplete if its accounts cannot be told from another machine's", async () => {
+  const codesFor = async (...hosts: string[]) => {
+    const map = { nodes: [], supernodes: hosts.map((host) => `${host}:7000`) };
+    const codes = [];
+    await revokeMachine({}, { failLater: ({ code }) => codes.push(code) }, hosts[0], map);
+    return codes;
+  };
+  const long = "a".repeat(40);
+  expect([await codesFor(`${long}1`, `${long}2`), await codesFor("a1", "a2")]).toEqual([["INCOMPLETE"], []]);
 });

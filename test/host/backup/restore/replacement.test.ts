@@ -1,9 +1,11 @@
 /** In a store that replaces a lost one, a restore decides for each bucket and each user, and its order does not matter. */
 import { expect, spyOn, test } from "bun:test";
-import { runActivation } from "../../../../src/cli/transfers/restore-store.ts";
-import { QdfsError } from "../../../../src/core/base/errors.ts";
+import { Output } from "../../../../src/cli/output/output.ts";
+import { runActivation, runRestore } from "../../../../src/cli/transfers/restore-store.ts";
+import { Exit, QdfsError } from "../../../../src/core/base/errors.ts";
 import { RESTORES } from "../../../../src/core/base/register-name.ts";
 import { unfinishedRestoreFindings } from "../../../../src/core/doctor/restores.ts";
+import * as restoreRecord from "../../../../src/frontends/buckets/restore-record.ts";
 import { readRestoreRecord, unfinishedRestores } from "../../../../src/frontends/buckets/restore-record.ts";
 import { Windows } from "../../../../src/frontends/buckets/windows.ts";
 import { readUsers } from "../../../../src/frontends/iam/users/administration.ts";
@@ -250,4 +252,21 @@ test("the register of restores holds no salt", async () => {
   const { users, secrets } = await readRestoreRecord(store.client);
   const text = new TextDecoder().decode((await store.client.read(RESTORES)).bytes);
   for (const { salt } of [users, secrets]) expect(text).not.toContain(salt);
+});
+
+test("--into fails if it cannot restore old versions, and --activate if it may not end the replacement", async () => {
+  await using store = await startProvisioned();
+  await store.start('[buckets.docs]\nversions = "on"');
+  await writeTwice(store, "/docs/a");
+  const source = await store.save();
+  const restoreInto = (into: string) => {
+    const output = new Output({ json: false, quiet: true, verbose: false });
+    return output.conclude(() => runRestore(store.admin, source, { path: "/docs", into }, output));
+  };
+  expect(await restoreInto("/new")).toBe(Exit.DONE);
+  await store.ok("PUT", "/docs/taken/a", "2");
+  await expect(restoreInto("/docs/taken")).rejects.toMatchObject({ exit: Exit.INCOMPLETE });
+
+  using _ = spyOn(restoreRecord, "changeRestoreRecord").mockRejectedValue(new QdfsError("ACCESS_DENIED", "no administrator"));
+  expect(await activate(store)).toEqual(["ACCESS_DENIED"]);
 });
