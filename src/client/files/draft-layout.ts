@@ -4,7 +4,7 @@
  * A chunk is stored whole or not at all, so small chunks make small changes cheap. But every chunk and extent makes the head
  * larger, and the head must hold the file's history, too. The rules are:
  * * A chunk that is changed in part is cut into *slices* of 128 KiB. Later changes store only their slices. A larger chunk is
- *   sliced only near the changes.
+ *   cut only at the changed slices.
  * * Appended bytes are merged with the chunks before them once these are not much larger. So a log ends in a few short chunks.
  * * A hole names chunks of zeros, whose sizes are powers of two. The largest one grows with the file's holes.
  * * If the version would take more than its share of the head, neighbouring chunks are merged again.
@@ -55,15 +55,16 @@ export function sliceBytesOf(chunkSizeBytes: number): number {
   return Math.ceil(chunkSizeBytes / SLICES_PER_CHUNK);
 }
 
-/** Of the slices of a chunk above the ordinary size, those in an unchanged ordinary chunk, or quarter of one, stay together. */
+/** In a chunk above the ordinary size, neighbouring slices that are unchanged stay together. */
 export function fewerSlices(slices: readonly Span[]): readonly Span[] {
-  const cut = (run: readonly Span[], count: number): readonly Span[] =>
-    Array.from({ length: Math.ceil(run.length / count) }, (_, at) => run.slice(at * count, (at + 1) * count)).flatMap((group) => {
-      const [first] = group;
-      if (first !== undefined && group.every(({ kind }) => kind !== "written")) return [{ ...first, sizeBytes: bytesIn(group) }];
-      return count === SLICES_PER_CHUNK ? cut(group, count / 4) : group;
-    });
-  return slices.length > SLICES_PER_CHUNK ? cut(slices, SLICES_PER_CHUNK) : slices;
+  if (slices.length <= SLICES_PER_CHUNK) return slices;
+  const spans: Span[] = [];
+  for (const slice of slices) {
+    const last = spans.at(-1);
+    if (slice.kind === "written" || last?.kind !== slice.kind) spans.push(slice);
+    else spans.splice(-1, 1, { ...last, sizeBytes: last.sizeBytes + slice.sizeBytes });
+  }
+  return spans;
 }
 
 /** The most that the holes of one file may add up to: 480 GiB with the default size of a chunk. */
