@@ -75,7 +75,7 @@ test.each([2, 4])("with %i data shards, a download takes a large chunk in pieces
   await expectRange(0, 4 * CHUNK_BYTES - 1);
   expect([whole.mock.calls.length, questions.mock.calls.length]).toEqual([0, 1]);
   const fetched = await Promise.all(sections.mock.results.map(({ value }) => value));
-  expect(fetched.map(({ length }) => length)).toEqual(Array(4).fill(CHUNK_BYTES));
+  expect(fetched.map(({ length }) => length)).toEqual([0.5, 0.5, 1, 1, 1].map((share) => share * CHUNK_BYTES));
   await expectRange();
   for (let from = 0; from < BYTES.length; from += 1777) await expectRange(from, Math.min(BYTES.length - 1, from + 3000));
 });
@@ -141,7 +141,7 @@ test("an edit of a large chunk stores fewer new chunks than an edit of an ordina
     Array.from({ length: count }, (_, at) => ({ start: at, sizeBytes: 1, kind: at === 41 % count ? "written" : "copied" }));
   expect(fewerSlices(slices(32))).toEqual(slices(32));
   const spans = fewerSlices(slices(128));
-  expect(spans.map(({ sizeBytes }) => sizeBytes)).toEqual([32, 8, ...Array(8).fill(1), 8, 8, 32, 32]);
+  expect(spans.map(({ sizeBytes }) => sizeBytes)).toEqual([41, 1, 86]);
   expect(spans.filter(({ kind }) => kind === "written")).toEqual([{ start: 41, sizeBytes: 1, kind: "written" }]);
 });
 

@@ -224,7 +224,7 @@ export class DiskChunkFiles implements ChunkFiles {
     const isQuick = this.#key === undefined && !isBackground && target.length <= RANGE_REQUEST_BYTES_MAX;
     if (isQuick && this.#cached.read(this.#pathOf(chunk), start, target)) return;
     const isRead = await reading(this.#pathOf(chunk), async (path) => {
-      if (this.#sealedRanges === undefined) return await readFileRange(path, start, target, isBackground);
+      if (this.#sealedRanges === undefined) return await readFileRange(path, start, target, isBackground, isShardName(chunk));
       await this.#sealedRanges.read(path, sealedNameOf(chunk), start, target);
       return true;
     });

@@ -5,11 +5,14 @@
 import { closeSync, constants, fstatSync, open, openSync, read } from "node:fs";
 import { promisify } from "node:util";
 import type { AllocateBytes } from "../../../core/base/memory/buffer-pool.ts";
+import { type LibcCalls, tryLoadLibc } from "../../runtime/libc.ts";
 import { systemCode } from "./file-failure.ts";
 import { DIRECT_BYTES_MIN, wholeBlocks } from "./new-file.ts";
 
 const openInPool = promisify(open);
 const readInPool = promisify(read);
+const POSIX_FADV_RANDOM = 1;
+let libc: LibcCalls<"posix_fadvise"> | undefined;
 
 /** Returns the file's bytes in memory from `allocate`. @throws what `open` and `read` throw: ENOENT, EIO … */
 export async function readDirectly(path: string, allocate: AllocateBytes): Promise<Uint8Array> {
@@ -22,10 +25,24 @@ export async function readDirectly(path: string, allocate: AllocateBytes): Promi
   }
 }
 
-/** Fills `target` with the bytes from `start` on. Returns false if the file is too short. @throws as readDirectly */
-export async function readFileRange(path: string, start: number, target: Uint8Array, isDirect = false): Promise<boolean> {
+/**
+ * Fills `target` with the bytes from `start` on. Returns false if the file is too short. `isExact` turns off the kernel's
+ * read-ahead, which would more than double what a section of a shard takes from the disk.
+ * @throws as readDirectly
+ */
+export async function readFileRange(
+  path: string,
+  start: number,
+  target: Uint8Array,
+  isDirect = false,
+  isExact = false,
+): Promise<boolean> {
   const file = await openInPool(path, "r");
   try {
+    if (isExact) {
+      libc ??= tryLoadLibc(["posix_fadvise"]);
+      libc?.posix_fadvise(file, 0, 0, POSIX_FADV_RANDOM);
+    }
     return (await fill(file, target, start, isDirect ? await readBlocks(path, target, start) : 0)) === target.length;
   } finally {
     closeSync(file);
