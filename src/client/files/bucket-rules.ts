@@ -1,5 +1,5 @@
 /** Asks the DataNodes for a bucket's rules on writes. This is for tokens that may not read the bucket's settings. */
-import { isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { bucketName } from "../../core/base/register-name.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
@@ -19,7 +19,8 @@ export async function askBucketRules({ holder, peers, router }: MutatePorts, dir
       if (rules) return rules.settings;
     } catch (error) {
       if (!isOperatingFailure(error)) throw error;
-      failure = error;
+      // The outage of a later replica must not hide a refusal.
+      if (codeOf(failure) !== "ACCESS_DENIED") failure = error;
     }
   }
   void holder.refresh(); // the replicas may have changed
