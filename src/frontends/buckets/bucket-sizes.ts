@@ -30,7 +30,9 @@ export async function firstCount<Result>(bucket: string, counting: Promise<Resul
     return await counting;
   } catch (error) {
     if (!(error instanceof QdfsError)) throw error;
-    const message = `the bucket ${bucket} has a quota, but its size is unknown, so nothing was done: ${error.message}`;
+    // The usual message about a missing SuperNode says that writes need none.
+    const why = error.code === "CLUSTER_UNREACHABLE" ? "no SuperNode can be asked for it" : error.message;
+    const message = `the bucket ${bucket} has a quota, but its size is unknown, so nothing was done: ${why}`;
     throw new QdfsError(error.code, message, { bucket, rule: "quota" });
   }
 }

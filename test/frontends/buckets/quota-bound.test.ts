@@ -68,8 +68,10 @@ test("a full bucket whose size is slow or unavailable does not count as empty", 
   using counting = spyOn(plain, "usage");
   counting.mockImplementation((...args) => sleep(cluster.runtime.timers, 3_000).then(() => usage(...args)));
   expect(await refusals()).toEqual(["STORAGE_FULL", "QuotaExceeded"]);
-  counting.mockRejectedValue(new QdfsError("CLUSTER_UNREACHABLE", "no SuperNode answers"));
+  counting.mockRejectedValue(new QdfsError("CLUSTER_UNREACHABLE", "no SuperNode answers. Writes do not need one"));
   expect(await refusals()).toEqual(["CLUSTER_UNREACHABLE", "CLUSTER_UNREACHABLE"]);
+  const refused = withBucketRules(plain, cluster.runtime).put("/small/b", Buffer.alloc(1));
+  expect(await cluster.until(refused.catch(({ message }) => message))).toEndWith("no SuperNode can be asked for it");
 });
 
 test("while a bucket's settings lack a quorum, a new writer goes by what one replica has", async () => {
