@@ -60,13 +60,22 @@ export function mayBeInCluster(word: string): boolean {
 async function findLocalPath(client: Client, { sources, target, isMove, named }: TypedCopy): Promise<string | undefined> {
   const isMissing = async (path: string): Promise<boolean> => (await isInCluster(client, path)) === false;
   if (isExact(target)) return undefined;
-  if (named !== undefined) return named.hasBareTarget && (await isMissing(topOf(target))) ? target : undefined;
+  if (named !== undefined) {
+    if (!named.hasBareTarget || (await isRenameAtTop(client, sources, target))) return undefined;
+    return (await isMissing(topOf(target))) ? target : undefined;
+  }
   // People rename with the relative names that they have used for `put`.
   if (isMove && ![...sources, target].some(isAbsolute)) return undefined;
   for (const source of sources) if (existsSync(source) && (!isAbsolute(source) || (await isMissing(source)))) return source;
   if (!isAbsolute(target))
     return target.startsWith("~/") || (looksLocal(target) && sources.every(isAbsolute)) ? target : undefined;
   return looksLocal(target) && (await isMissing(await directoryOf(target))) ? target : undefined;
+}
+
+/** As in `mv office:/a /b` for a file, which makes no new bucket. */
+async function isRenameAtTop(client: Client, [source = "", ...others]: readonly string[], target: string): Promise<boolean> {
+  if (others.length > 0 || [source, target].some((word) => topOf(word) !== word)) return false;
+  return (await exists(client, source.normalize("NFC")).catch(ignoreFailure)) === true;
 }
 
 /** Undefined if the cluster cannot say now, or not to this caller. */

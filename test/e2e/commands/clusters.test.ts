@@ -19,7 +19,10 @@ test.if(LONG)("a cluster is used by its name, and a sync goes from one to anothe
   await qdfs("sync", "qdfs:/d", "office:/copy");
   expect((await qdfs("cat", "office:/copy/a")).stdout.toString()).toBe("from home");
   expect((await qdfs("-c", "office", "ls", "/copy")).stdout.toString()).toBe("/copy/a\n");
-  await qdfs("mv", "office:copy/a", "office:/b");
+  await qdfs("mv", "office:copy/a", "office:/renamed");
+  await qdfs("mv", "office:/renamed", "/b");
+  for (const line of ["mv office:/copy /restored", "mv office:/b /restored/", "mv office:/b /tmp"])
+    expect((await home.run(line.split(" "), { env })).exit).toBe(2);
   const unset = { ...env, QDFS_SUPERNODE: "" };
   expect((await home.ok(["ls", "-r"], { env: unset })).stdout.toString()).toBe("/d/a\n"); // the first one is the usual one
 
