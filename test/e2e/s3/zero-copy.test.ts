@@ -9,7 +9,6 @@ import { loadIsResident } from "../../../src/adapters/storage/files/cached-read.
 import { PIPES_MAX } from "../../../src/adapters/storage/files/pinned-read.ts";
 import { CHUNK_BYTES_DEFAULT, MIB } from "../../../src/core/limits.ts";
 import { evictFromCache } from "../../../src/tools/bench/machine.ts";
-import { runCommand } from "../../../src/tools/run-command.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { builtBinary, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
@@ -57,14 +56,12 @@ async function started(disks: number, flags: readonly string[] = []) {
       expect((await download()).equals(BYTES)).toBe(true);
       return (await metric("s3_zero_copy_bytes_total")) - before > BYTES.length - CHUNK_BYTES_DEFAULT / 2;
     }, "a download is sent without a copy");
-  /** The copies of the last chunk, or its first data shard. */
+  /** The copies of the last chunk, or its last data shard. */
   const filesOfLastChunk = (): string[] =>
     readdirSync(root, { recursive: true, encoding: "utf8" })
-      .filter((path) => /chunks\/[0-9a-f]{2}\/[0-9a-f]{16}-2(-|$)/.test(path))
+      .filter((path) => /chunks\/[0-9a-f]{2}\/[0-9a-f]{16}-\d/.test(path))
       .map((path) => join(root, path))
-      .filter((path) => readFileSync(path).subarray(0, 16).equals(BYTES.subarray(-CHUNK_BYTES_DEFAULT).subarray(0, 16)));
-  const command = (...args: string[]) =>
-    runCommand(builtBinary(), args, { env: { ...env, QDFS_SERVER_DIR: join(root, "disk1") } });
+      .filter((path) => readFileSync(path).subarray(-16).equals(BYTES.subarray(-16)));
   const kept = cleanup.move();
   return {
     server,
@@ -73,7 +70,6 @@ async function started(disks: number, flags: readonly string[] = []) {
     download,
     untilZeroCopy,
     filesOfLastChunk,
-    command,
     [Symbol.asyncDispose]: () => kept.disposeAsync(),
   };
 }
@@ -120,8 +116,8 @@ describe.if(CAN_PIN)("on Linux", () => {
     async (code) => {
       await using store = await started(4, ["--storage", code]);
       if (code !== "copies") {
-        const dropped = await store.command("storage", "set", code, "--drop-copies-after", "1s", "--accept-risk", "--until-done");
-        expect([dropped.exit, store.filesOfLastChunk().length], dropped.stderr).toEqual([0, 1]);
+        // The object is one large chunk.
+        expect(store.filesOfLastChunk().map((path) => readFileSync(path).length)).toEqual([BYTES.length / 2]);
       }
       await store.untilZeroCopy();
       const files = store.filesOfLastChunk();
