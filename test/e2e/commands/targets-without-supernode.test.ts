@@ -23,4 +23,14 @@ test.if(LONG)("put, cp and mv find a directory without a SuperNode, and write a 
   expect(await pathAfter("put", local, "/b/gone")).toBe("/b/gone");
   expect(await pathAfter("cp", "/b/dir/a", "/b/empty")).toBe("/b/empty/a");
   expect(await pathAfter("mv", "/b/gone", "/b/dir")).toBe("/b/dir/gone");
+
+  // The SuperNode has not heard of this directory, and the only DataNode returns after a listing has given up.
+  await cluster.ok(["put", local, "/b/unlisted/old"]);
+  const [node] = cluster.nodes;
+  await node.stop("SIGTERM");
+  await cluster.supernode.start();
+  const put = pathAfter("put", local, "/b/unlisted", "--wait", "1m");
+  await Bun.sleep(10_000);
+  await node.start();
+  expect(await put).toBe("/b/unlisted/a");
 });
