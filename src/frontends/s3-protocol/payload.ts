@@ -3,6 +3,7 @@
  * content that was damaged or changed in transit never becomes a version.
  */
 import { assert } from "../../core/base/errors.ts";
+import { KIB } from "../../core/limits.ts";
 import { type ChunkedFormat, decodeChunks } from "./aws-chunked.ts";
 import {
   type Algorithm,
@@ -21,10 +22,13 @@ import { refused, S3Error } from "./s3-error.ts";
 import type { VerifiedSignature } from "./secrets.ts";
 import { contentSha256 } from "./signature.ts";
 
+/** Up to this size, an MD5 costs little beside the rest of a request. */
+const ALWAYS_HASHED_BYTES_MAX = 64 * KIB;
+
 export interface PayloadSummary {
   readonly sizeBytes: number;
-  /** In hex, as in an ETag. */
-  readonly md5: string;
+  /** In hex, as in an ETag. Undefined: it was waived. */
+  readonly md5: string | undefined;
   /** The checksums that the client sent or asked for, as in `{ "x-amz-checksum-crc32": "y/Q5Jg==" }`. */
   readonly checksums: Readonly<Record<string, string>>;
 }
@@ -36,6 +40,8 @@ export interface Payload {
   readonly sizeBytes: number | undefined;
   /** The checksums that the summary will have. Another one may be added until the body is read. */
   readonly algorithms: Set<Algorithm>;
+  /** Says that the ETag need not be the body's MD5. A large body is then hashed only to check a Content-MD5. */
+  waiveMd5(): void;
   /** Available once the body has been read to its end. */
   summary(): PayloadSummary;
 }
@@ -64,50 +70,56 @@ export function payloadOf(
   const isOfObject = request.method === "POST" && request.query.has("uploadId");
   const algorithms = isOfObject ? new Set<Algorithm>() : algorithmsOf(headers, wanted);
   let summary: PayloadSummary | undefined;
+  let needsMd5 = true;
 
-  function requireDigests(ownMd5: string, ownSha256: string | undefined): void {
+  function requireDigests(ownMd5: Buffer | undefined, ownSha256: string | undefined): void {
     if (ownSha256 !== undefined && ownSha256 !== sha256.toLowerCase()) {
       throw new S3Error("XAmzContentSHA256Mismatch", "The body does not match the header x-amz-content-sha256.");
     }
-    if (md5 !== undefined && md5 !== Buffer.from(ownMd5, "hex").toString("base64")) throw badDigest("Content-MD5");
+    if (md5 !== undefined && md5 !== ownMd5?.toString("base64")) throw badDigest("Content-MD5");
   }
 
   async function* verified(): AsyncGenerator<Uint8Array, void> {
     const reader = new PieceReader(source);
     const trailer = new Map<string, string>();
     const isSigned = format === undefined && sha256 !== "UNSIGNED-PAYLOAD";
-    const hash = bodyHash(isSigned ? ["md5", "sha256"] : ["md5"], sizeBytes);
+    const names = [...(needsMd5 ? ["md5"] : []), ...(isSigned ? ["sha256"] : [])];
+    const hash = names.length === 0 ? undefined : bodyHash(names, sizeBytes);
     const streams = new Map<Algorithm, Checksum>();
     for (const algorithm of algorithms) streams.set(algorithm, await checksumStream(algorithm));
     let passedBytes = 0;
-    let digests: Promise<readonly Buffer[]>;
+    let digests: Promise<readonly Buffer[]> | undefined;
     try {
       for await (const piece of format === undefined ? reader.pieces() : decodeChunks(reader, format, sizeBytes, trailer)) {
         passedBytes += piece.length;
         if (passedBytes > (sizeBytes ?? passedBytes)) break;
-        await hash.update(piece);
+        await hash?.update(piece);
         for (const stream of streams.values()) stream.update(piece);
         yield piece;
       }
     } finally {
-      digests = hash.digests(); // also ends the hash of a body that was cut off
+      digests = hash?.digests(); // also ends the hash of a body that was cut off
       await reader.close();
     }
-    const [ownMd5 = "", ownSha256] = (await digests).map((digest) => digest.toString("hex"));
+    const own = await digests;
+    const ownMd5 = own?.[names.indexOf("md5")];
     if (passedBytes !== (sizeBytes ?? passedBytes)) {
       throw new S3Error("IncompleteBody", `The headers say ${sizeBytes} bytes, but the body has ${passedBytes} or more.`);
     }
-    requireDigests(ownMd5, ownSha256);
+    requireDigests(ownMd5, own?.[names.indexOf("sha256")]?.toString("hex"));
     const checksums = verifiedChecksums(streams, headers, trailer);
     const unchecked = isOfObject ? undefined : [...trailer.keys()].find((name) => checksums[name] === undefined);
     if (unchecked !== undefined) throw new S3Error("MalformedTrailerError", `x-amz-trailer does not announce ${unchecked}.`);
-    summary = { sizeBytes: passedBytes, md5: ownMd5, checksums };
+    summary = { sizeBytes: passedBytes, md5: ownMd5?.toString("hex"), checksums };
   }
 
   return {
     body: verified(),
     sizeBytes,
     algorithms,
+    waiveMd5: () => {
+      needsMd5 = md5 !== undefined || (sizeBytes ?? 0) <= ALWAYS_HASHED_BYTES_MAX;
+    },
     summary: () => {
       assert(summary !== undefined, "the summary of a payload is known when its body has ended");
       return summary;

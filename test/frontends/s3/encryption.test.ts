@@ -1,5 +1,6 @@
 /** Encryption by the server, as S3 clients ask for it. */
 import { expect, test } from "bun:test";
+import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { serveUpS3 } from "../../../src/cli/serve/up-s3.ts";
@@ -124,6 +125,29 @@ test("aws:kms is accepted with the one key, and each version reports how it was 
   expect((await s3.send("GET", "/photos?encryption")).text).toBe(byDefault("mine"));
   expect(outcome(await s3.send("PUT", "/photos/b", "x"))).toBe("200 aws:kms");
   expect(outcome(await s3.send("PUT", "/photos/b", "x", ASKED))).toBe("200 AES256");
+});
+
+test("a large put with aws:kms has an MD5 as its ETag only if it sends one, and no other ETag looks like an MD5", async () => {
+  await using s3 = await ServedS3.start({ kms: { keyName: "mine", isAutomatic: false } }, undefined, { isEncrypted: true });
+  await s3.send("PUT", "/photos");
+  const large = "x".repeat(65_537);
+  const md5Of = (text: string, encoding: "hex" | "base64" = "hex") => createHash("md5").update(text).digest(encoding);
+  const etagOf = async (body: string, headers: Record<string, string>) => {
+    const etag = (await s3.send("PUT", "/photos/a", body, headers)).headers.get("etag");
+    const got = await s3.send("GET", "/photos/a");
+    expect([got.headers.get("etag"), got.text === body]).toEqual([etag, true]);
+    return JSON.parse(etag);
+  };
+  expect(await etagOf(large, ASKED)).toBe(md5Of(large));
+  expect(await etagOf(large.slice(1), KMS)).toBe(md5Of(large.slice(1)));
+  expect(await etagOf(large, { ...KMS, "content-md5": md5Of(large, "base64") })).toBe(md5Of(large));
+  const refusal = async (headers) => (await s3.send("PUT", "/photos/a", large, { ...KMS, ...headers })).xml.textOf("Code");
+  expect(await refusal({ "content-md5": md5Of("other", "base64") })).toBe("BadDigest");
+  expect(await refusal({ "x-amz-checksum-crc32": "AAAAAA==" })).toBe("BadDigest");
+  const [first, second] = [await etagOf(large, KMS), await etagOf(`y${large}`, KMS)];
+  expect(first).toMatch(/^[0-9a-f]{32}-1$/);
+  expect(second).not.toBe(first);
+  expect((await s3.send("PUT", "/photos/copy", "", SOURCE)).xml.textOf("ETag")).toBe(`"${second}"`);
 });
 
 test("an unencrypted cluster neither accepts nor reports aws:kms, even for a restored version", async () => {

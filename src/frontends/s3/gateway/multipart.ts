@@ -154,7 +154,12 @@ export async function uploadPart(call: Call): Promise<S3Response> {
     checkSize(payload.sizeBytes);
     const write = await ObjectWrite.begin(call, WRITE_RULES.s3, nameOf(call.request));
     const { body, sealed } = storedForm(await write.withinQuota(payload.body, payload.sizeBytes), key);
-    const written = () => sealed({ ...payload.summary().checksums, etag: payload.summary().md5 });
+    if (key !== undefined) payload.waiveMd5();
+    const written = () => {
+      const { md5, checksums } = payload.summary();
+      // The ETag is a keyed hash of this text. It depends on the content, so all attempts to send a part get the same one.
+      return sealed({ ...checksums, etag: md5 ?? JSON.stringify([payload.sizeBytes, checksums]) });
+    };
     const options = { sizeHintBytes: payload.sizeBytes, hasEtag: true, headers: written };
     const { version } = await call.client.uploads.put(upload, number, body, options);
     return { headers: { ...payload.summary().checksums, ...label, etag: `"${etagOf(version)}"` } };

@@ -10,8 +10,9 @@ import { NULL, recentVersions, storedId } from "../../buckets/versions.ts";
 import { attributesIn, checksumHeaders, etagOf, MADE_BY, UPLOAD } from "../../s3-protocol/attributes.ts";
 import { type Algorithm, checksumsOfNothing, DEFAULT_ALGORITHM } from "../../s3-protocol/checksums.ts";
 import { storedAs } from "../../s3-protocol/find-version.ts";
+import { KMS_LABEL } from "../../s3-protocol/kms-label.ts";
 import { fits } from "../../s3-protocol/part-checksums.ts";
-import type { Payload, PayloadSummary } from "../../s3-protocol/payload.ts";
+import type { Payload } from "../../s3-protocol/payload.ts";
 import { refused } from "../../s3-protocol/s3-error.ts";
 import { header, nameOf, targetOf } from "../../s3-protocol/target.ts";
 import { sourceOf } from "../webhooks/event-sources.ts";
@@ -28,6 +29,9 @@ type Headers = FileVersion["headers"];
 
 /** This header of a "snowball" upload looks like metadata, but asks MinIO to unpack the body, which is a tar archive. */
 const UNPACK = "x-amz-meta-snowball-auto-extract";
+
+/** Clients take an ETag with this suffix for that of a multipart upload, and so do not compare it with an MD5. */
+const NO_MD5 = "-1";
 
 /** The response headers of a successful write. */
 export function doneHeaders(periods: Periods, done: PutResult): Record<string, string> {
@@ -53,6 +57,7 @@ export async function putObject(call: Call): Promise<S3Response> {
     headers: { ...headers, ...lock, ...acl, ...call.kmsLabel },
     marks: marksOf(call, invocation),
   };
+  if (call.customerKey !== undefined || call.kmsLabel !== undefined) payload.waiveMd5();
   checkSizes(upload);
   addDefaultChecksum(upload);
 
@@ -100,13 +105,14 @@ function marksOf({ isForm }: Call, invocation: string | undefined): Headers {
 }
 
 /** All headers of the new version. Its ETag and checksums are known only after the body has been read. */
-function storedHeaders({ headers, marks }: ObjectUpload, { md5, checksums }: Omit<PayloadSummary, "sizeBytes">): Headers {
-  return { ...headers, ...checksums, etag: md5, ...marks };
+function storedHeaders({ headers, marks }: ObjectUpload, etag: string, checksums: Headers): Headers {
+  return { ...headers, ...checksums, etag, ...marks };
 }
 
 /** Headers that are as long as the stored ones will be, if the version gets these checksums. */
 function placeholderHeaders(upload: ObjectUpload, algorithms: Iterable<Algorithm>): Headers {
-  return storedHeaders(upload, { md5: ANY_MD5, checksums: checksumsOfNothing(algorithms) });
+  const etag = KMS_LABEL.keyName in upload.headers ? ANY_MD5 + NO_MD5 : ANY_MD5;
+  return storedHeaders(upload, etag, checksumsOfNothing(algorithms));
 }
 
 /** @throws S3Error EntityTooLarge, MetadataTooLarge */
@@ -129,12 +135,14 @@ async function storeBody(call: Call, upload: ObjectUpload, plain: Payload["body"
   const size = { sizeHintBytes: payload.sizeBytes, isSizeExact: true, isRarelyEdited: true };
   const key = newObjectKey(call);
   const { body, sealed } = storedForm(plain, key);
-  const headers = () => sealed(storedHeaders(upload, payload.summary()));
+  // As in Amazon S3, the ETag need not be an MD5 with SSE-KMS. With a client's key, `sealed` replaces it anyway.
+  let chosen: string | undefined;
+  const etag = (): string => (chosen ??= payload.summary().md5 ?? call.random.hex(32) + (key === undefined ? NO_MD5 : ""));
+  const headers = () => sealed(storedHeaders(upload, etag(), payload.summary().checksums));
   const done = await conditionally(call, path, (condition) =>
     client.put(path, body, { ...attributes, ...condition, ...size, by, headers }),
   );
-  const { md5 } = payload.summary();
-  return { done, etag: key?.keyedEtag(md5) ?? md5 };
+  return { done, etag: key?.keyedEtag(etag()) ?? etag() };
 }
 
 /** The answer that an earlier attempt of this request got or would have got. Undefined if none has stored the object. */
