@@ -361,7 +361,8 @@ export interface Receipt {
 
 /** The file of a chunk or shard, which is in this machine's page cache. */
 export interface CachedFile {
-  readonly path: string;
+  /** Undefined: the file is encrypted, so its pages cannot be sent. */
+  readonly path?: string;
   /** Fills `target` with unverified bytes, without waiting. Returns false if they are no longer in the page cache. */
   read(target: Uint8Array): boolean;
 }
@@ -515,12 +516,13 @@ export interface LocalChunkFiles {
   stage(bytes: Uint8Array, chunk: ChunkId, signal?: AbortSignal): Promise<StagedFile | undefined>;
   /**
    * Fills `target` from the chunk's file. The caller verifies the bytes. False: the file is missing, short or unreadable.
-   * `isUncached` means that `readCached` has just failed, so the read may bypass the page cache.
+   * `isUncached` means that `isCached` has just failed, so the read may bypass the page cache.
    */
   read(chunk: ChunkId, target: Uint8Array, start?: number, isUncached?: boolean, signal?: AbortSignal): Promise<boolean>;
-  /** Like `read`, but it never waits. It also returns false if some of the bytes are not in the page cache. */
-  readCached(chunk: ChunkId, target: Uint8Array, start: number): boolean;
-  pathOf(chunk: ChunkId): string;
+  /** Whether this byte of the chunk is in the page cache. */
+  isCached(chunk: ChunkId, offset: number): boolean;
+  /** The chunk's file from `start` on, to be read without waiting. */
+  cachedFile(chunk: ChunkId, start: number): CachedFile;
 }
 
 /** Fills `target` from a file without any access to its disk. Returns false if that is not possible. */

@@ -15,6 +15,10 @@ export const DISK_BUGS: readonly UnitTestBug[] = [
   ]),
   ...disabledGuards("src/adapters/storage/datanode/chunk-files.ts", "test/adapters/transport/http/local-chunks.test.ts", [
     ["a staged file is deleted while its gateway still needs it", "if (nowMs - writtenMs > STAGED_AGE_MS_MAX) rmSync", "rmSync"],
+    ["a gateway stages chunks with another key than the DataNode's", "const ofKey = key === undefined ?", "const ofKey = true ?"],
+  ]),
+  ...disabledGuards("src/adapters/storage/files/sealing-key.ts", "test/adapters/transport/http/local-chunks.test.ts", [
+    ["a gateway reads an encrypted chunk without authenticating it", "return opening.isWhole();", "return true;"],
   ]),
   ...disabledGuards("src/adapters/storage/datanode/chunk-files.ts", "test/adapters/storage/chunk-files.test.ts", [
     ["a name that is no chunk ID reaches the file system", "if (!isChunkName(chunk))", "if (false)"],

@@ -2,6 +2,7 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import type { KeyFiles } from "../../adapters/storage/files/key-file.ts";
 import { tokenIn } from "../../core/access/token.ts";
 import { assert, type Exit, messageOf } from "../../core/base/errors.ts";
 import { formatMany, isLoopback, parseAddress } from "../../core/base/units.ts";
@@ -104,7 +105,8 @@ function storeIn(dataDir: string, options: UpOptions, output: Output, noteHealth
     if (wanted === undefined) return { runtime, front: undefined };
     const { Front } = await import("./front.ts");
     const nodeDirectory = servers.serving.find(({ role }) => role === "datanode")?.dataDir;
-    const s3 = { ...wanted.s3, nodeDirectory, spillDirectories: [dataDir] };
+    const nodeKey = nodes === 1 ? await dataKeyOf(nodeDirectory, keyFiles) : undefined;
+    const s3 = { ...wanted.s3, nodeDirectory, nodeKey, spillDirectories: [dataDir] };
     const onEndpoint = (endpoint: string): void => noteHealth(endpoint, CLUSTER_HEALTH_ROUTE);
     return {
       runtime,
@@ -126,6 +128,11 @@ function storeIn(dataDir: string, options: UpOptions, output: Output, noteHealth
       return await summarize(servers, dataDir, isServer);
     },
   };
+}
+
+async function dataKeyOf(directory: string | undefined, keyFiles: KeyFiles | undefined): Promise<Uint8Array | undefined> {
+  if (directory === undefined || keyFiles === undefined) return undefined;
+  return (await import("../../adapters/storage/data-dir.ts")).keyOf(directory, keyFiles)?.exported();
 }
 
 async function summarize(

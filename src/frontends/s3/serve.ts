@@ -10,6 +10,7 @@ import { type AccessLogOptions, openAccessLog } from "../../adapters/storage/fil
 import { systemCode } from "../../adapters/storage/files/file-failure.ts";
 import { chunkPinner } from "../../adapters/storage/files/pinned-read.ts";
 import { residentReader } from "../../adapters/storage/files/resident-read.ts";
+import { SealingKey } from "../../adapters/storage/files/sealing-key.ts";
 import { diskSpills, temporaryDirectories } from "../../adapters/storage/files/spill-file.ts";
 import { volumeOf } from "../../adapters/storage/files/volume.ts";
 import { EventLoopWatch, processMetrics } from "../../adapters/telemetry/process-metrics.ts";
@@ -121,6 +122,8 @@ export interface S3Options {
   readonly noZeroCopy?: boolean | undefined;
   /** The data directory of a DataNode on this machine. If the cluster has no other, the gateway uses its chunk files directly. */
   readonly nodeDirectory?: string | undefined;
+  /** The data key of that directory, if it is encrypted. Only the supervisor of its DataNode sets it, never a flag. */
+  readonly nodeKey?: Uint8Array | undefined;
   /** Where slow uploads keep their unfinished chunks if the directory for temporary files cannot be used. */
   readonly spillDirectories?: readonly string[] | undefined;
   /** The other gateways that share the port. */
@@ -180,14 +183,15 @@ interface Resources {
 }
 
 async function openResources(options: S3Options): Promise<Resources> {
-  const { addresses, tls, nodeDirectory, machine, siblings, runtime } = options;
+  const { addresses, tls, nodeDirectory, nodeKey, machine, siblings, runtime } = options;
   const certificate = tls && (siblings?.certificate ?? readCertificate(tls));
   const toFirst = async (lines: string): Promise<void> => await siblings?.tell({ kind: "accessLog", lines });
   const writeAccessLog = options.accessLog && (isFirstOnPort(options) ? openAccessLog(options.accessLog) : toFirst);
   const cache = options.cache && (await openCache(options.cache, runtime));
   // On a network or FUSE volume, any file call can block, and the gateway must answer its liveness probe meanwhile.
   const isDirect = nodeDirectory !== undefined && volumeOf(nodeDirectory).kind === "local";
-  const localFiles = isDirect ? (disk: string) => localChunkFiles(nodeDirectory, disk, runtime.log) : undefined;
+  const key = nodeKey && new SealingKey(nodeKey);
+  const localFiles = isDirect ? (disk: string) => localChunkFiles(nodeDirectory, disk, runtime.log, key) : undefined;
   const groupId = siblings?.cacheGroupId ?? runtime.random.hex(32);
   const cacheGroup = new CacheGroup(groupId, runtime.timers, siblings && (() => siblings.dropCaches()));
   const connecting = connect({

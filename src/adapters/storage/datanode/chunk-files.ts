@@ -81,9 +81,13 @@ export function chunkPath(dataDir: string, chunk: ChunkId): string {
   return join(dataDir, "chunks", checkChunkId(chunk).slice(0, 2), chunk);
 }
 
-/** Where a gateway on the same machine writes chunks for the DataNode with this disk ID. */
-export function stagingDirectory(dataDir: string, diskId: string): string {
-  return join(dataDir, "chunks", "incoming", `for-${encodeURIComponent(diskId)}`);
+/**
+ * Where a gateway on the same machine writes chunks for the DataNode with this disk ID. The name also depends on the directory's
+ * key, so a gateway that has another key, or none, does not find it.
+ */
+export function stagingDirectory(dataDir: string, diskId: string, key?: SealingKey): string {
+  const ofKey = key === undefined ? "" : `-${Buffer.from(key.derived("staging directory")).toString("hex", 0, 16)}`;
+  return join(dataDir, "chunks", "incoming", `for-${encodeURIComponent(diskId)}${ofKey}`);
 }
 
 export class DiskChunkFiles implements ChunkFiles {
@@ -110,9 +114,9 @@ export class DiskChunkFiles implements ChunkFiles {
   #sweptMs = 0;
 
   /**
-   * Opens `chunks/` and `quarantine/` of a data directory. `key`: the directory's key, if it is encrypted. With a `diskId` and
-   * without a key, staged files are accepted. `flushMs` returns how long the disk needs for a flush. `databaseStamp`
-   * returns a text that changes when the database beside the chunks does.
+   * Opens `chunks/` and `quarantine/` of a data directory. `key`: the directory's key, if it is encrypted. With a `diskId`,
+   * staged files are accepted. `flushMs` returns how long the disk needs for a flush. `databaseStamp` returns a text that changes
+   * when the database beside the chunks does.
    * @throws QdfsError DATA_DIR_UNUSABLE, STORAGE_FULL
    */
   static open(
@@ -147,7 +151,7 @@ export class DiskChunkFiles implements ChunkFiles {
     for (const path of [this.#chunks, this.#incoming, this.#quarantine]) mkdirSync(path, { recursive: true });
     // The directory itself stays, because a pool could create it again on a disk that lacks the other directories.
     for (const name of readdirSync(this.#incoming)) clearDirectory(join(this.#incoming, name));
-    this.#staging = key === undefined && diskId !== undefined ? madeIfRoom(stagingDirectory(dataDir, diskId)) : undefined;
+    this.#staging = diskId === undefined ? undefined : madeIfRoom(stagingDirectory(dataDir, diskId, key));
     const stamp = (): string => `${this.#serial} ${this.#changes} ${databaseStamp()}`;
     const isLocal = volumeOf(this.#chunks).kind === "local";
     this.#remoteSpace = isLocal ? undefined : new SpaceSampler(realRuntime().clock, statfsByDescriptor(this.#chunks), stamp);
@@ -169,7 +173,7 @@ export class DiskChunkFiles implements ChunkFiles {
         : await NewFile.create(incoming, { isSparse: hasZerosIndex(chunk) });
       try {
         const sizeBytes = staged
-          ? checkStaged(file, staged, checksum, sizeBytesMax)
+          ? checkStaged(file.sizeBytes - (this.#key === undefined ? 0 : SEAL_BYTES), staged, checksum, sizeBytesMax)
           : await receive(file, body, checksum, sizeBytesMax, this.#key?.sealing(sealedNameOf(chunk)));
         await this.#publish(file, incoming, path, indexed);
         requireClaim(this.#dataDir);
@@ -431,8 +435,8 @@ function madeIfRoom(directory: string): string | undefined {
   }
 }
 
-/** Returns the size of a staged file. It is not read again: the gateway has computed the checksum of what it wrote. */
-function checkStaged({ sizeBytes }: NewFile, staged: StagedChunk, checksum: string, sizeBytesMax: number): number {
+/** Returns the size of a staged chunk. Its file is not read again: the gateway has computed the checksum of what it wrote. */
+function checkStaged(sizeBytes: number, staged: StagedChunk, checksum: string, sizeBytesMax: number): number {
   if (sizeBytes > sizeBytesMax) throw new QdfsError("BAD_REQUEST", `a chunk has at most ${sizeBytesMax} bytes`);
   if (sizeBytes !== staged.sizeBytes || staged.checksum !== checksum)
     throw new QdfsError("CORRUPT", "the staged file does not have the size and the checksum of the chunk");

@@ -4,8 +4,9 @@
  *
  * It does so only on a local file system, where opening and closing a file that was just used does not wait for the disk.
  *
- * The staging directory is named after the DataNode's disk ID, and an encrypted DataNode has none. So plaintext is never written
- * to an encrypted data directory, or to that of another DataNode.
+ * The staging directory is named after the DataNode's disk ID and its key. So a chunk is never written without the encryption
+ * that the DataNode expects, or to the directory of another DataNode. An encrypted file is authenticated as a whole, so the
+ * DataNode offers only whole chunks of it.
  */
 import { randomUUID } from "node:crypto";
 import { existsSync, unlink } from "node:fs";
@@ -18,11 +19,14 @@ import { readFileRange } from "../files/direct-read.ts";
 import { systemCode } from "../files/file-failure.ts";
 import { loadInHugePages } from "../files/huge-pages.ts";
 import { NewFile } from "../files/new-file.ts";
-import { chunkPath, stagingDirectory } from "./chunk-files.ts";
+import { appendSealed } from "../files/sealed-file.ts";
+import { SEAL_BYTES, type SealingCipher, type SealingKey } from "../files/sealing-key.ts";
+import { chunkPath, sealedNameOf, stagingDirectory } from "./chunk-files.ts";
 import { ChunkOrder, runnablePerCore } from "./chunk-order.ts";
 
 /** All requests share the reader, so that it loads the C library only once. A process uses only one data directory. */
 const cached = new CachedReader();
+const PROBE = new Uint8Array(1);
 /** The chunks that were recently read past the page cache. */
 const readOnce = new BoundedCache<ChunkId, null>(16_384);
 const readOrder = new ChunkOrder(undefined, runnablePerCore);
@@ -39,9 +43,9 @@ function isFirstRead(chunk: ChunkId): boolean {
   return true;
 }
 
-/** Undefined unless `dataDir` belongs to the DataNode with this disk ID, and is not encrypted. */
-export function localChunkFiles(dataDir: string, diskId: string, log: Log): LocalChunkFiles | undefined {
-  const staging = stagingDirectory(dataDir, diskId);
+/** Undefined unless `dataDir` belongs to the DataNode with this disk ID, and `key` is its key if it is encrypted. */
+export function localChunkFiles(dataDir: string, diskId: string, log: Log, key?: SealingKey): LocalChunkFiles | undefined {
+  const staging = stagingDirectory(dataDir, diskId, key);
   if (!existsSync(staging)) return undefined;
   /** The caller falls back to HTTP. If the disk is at fault, the DataNode then meets the same error, and reports it. */
   const failed = (error: unknown): undefined => {
@@ -50,19 +54,35 @@ export function localChunkFiles(dataDir: string, diskId: string, log: Log): Loca
     return undefined;
   };
   return {
-    stage: (bytes, chunk, signal) => writeOrder.run(chunk, bytes.length, () => stage(staging, bytes), signal).catch(failed),
+    stage: (bytes, chunk, signal) =>
+      writeOrder.run(chunk, bytes.length, () => stage(staging, bytes, key?.sealing(sealedNameOf(chunk))), signal).catch(failed),
     read: async (chunk, target, start = 0, isUncached = false, signal) => {
+      const path = chunkPath(dataDir, chunk);
       const isDirect = isUncached && cached.isSupported && isFirstRead(chunk);
-      if (isUncached && cached.isSupported && !isDirect) await loadInHugePages(chunkPath(dataDir, chunk), target.length);
-      const read = (): Promise<boolean> => readFileRange(chunkPath(dataDir, chunk), start, target, isDirect);
+      if (isUncached && cached.isSupported && !isDirect) await loadInHugePages(path, target.length);
+      const read = async (): Promise<boolean> => {
+        if (!(await readFileRange(path, start, target, isDirect))) return false;
+        if (key === undefined) return true;
+        const end = new Uint8Array(SEAL_BYTES);
+        return (await readFileRange(path, target.length, end)) && key.openInPlace(sealedNameOf(chunk), target, end);
+      };
       return (await (isDirect ? readOrder.run(chunk, target.length, read, signal) : read()).catch(failed)) ?? false;
     },
-    readCached: (chunk, target, start) => cached.read(chunkPath(dataDir, chunk), start, target),
-    pathOf: (chunk) => chunkPath(dataDir, chunk),
+    isCached: (chunk, offset) => cached.read(chunkPath(dataDir, chunk), offset, PROBE),
+    cachedFile: (chunk, start) => {
+      const path = chunkPath(dataDir, chunk);
+      const read = (target: Uint8Array): boolean => cached.read(path, start, target);
+      if (key === undefined) return { path, read };
+      const end = new Uint8Array(SEAL_BYTES);
+      return {
+        read: (target) =>
+          cached.read(path, target.length, end) && read(target) && key.openInPlace(sealedNameOf(chunk), target, end),
+      };
+    },
   };
 }
 
-async function stage(staging: string, bytes: Uint8Array): Promise<StagedFile> {
+async function stage(staging: string, bytes: Uint8Array, sealing: SealingCipher | undefined): Promise<StagedFile> {
   const name = randomUUID();
   const path = join(staging, name);
   // The file stays open until the DataNode has flushed it, so that the kernel cannot forget a write error.
@@ -77,7 +97,8 @@ async function stage(staging: string, bytes: Uint8Array): Promise<StagedFile> {
     unlink(path, () => {}); // the DataNode removes what is left over
   };
   try {
-    await file.append(bytes);
+    if (sealing !== undefined) await appendSealed(file, sealing, bytes);
+    await file.append(sealing?.end() ?? bytes);
   } catch (error) {
     release();
     throw error;

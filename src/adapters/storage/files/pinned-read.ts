@@ -97,7 +97,7 @@ class Pinner {
           const mappedBytes = Math.min(fileBytes, sizeBytes - at);
           const inFile = (offset: number): number => fileStart + Math.min(mappedBytes, Math.max(0, offset - at));
           const [from, to] = [inFile(start), inFile(end)];
-          const file = this.#open(path, constants.O_NOATIME);
+          const file = path === undefined ? -1 : this.#open(path, constants.O_NOATIME);
           if (file < 0) return false;
           opened.add(file);
           if (!this.#map(file, fileStart, at, mappedBytes)) return false;

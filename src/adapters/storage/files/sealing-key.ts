@@ -25,6 +25,11 @@ export class SealingKey {
     this.#secret = secret;
   }
 
+  /** The bytes from which another process can make the same key. They must reach it only through a pipe. */
+  exported(): Uint8Array {
+    return Uint8Array.from(this.#secret);
+  }
+
   /** A key for a component that does its own encryption. */
   derived(name: string, salt: Uint8Array = new Uint8Array()): Uint8Array {
     return new Uint8Array(hkdfSync("sha256", this.#secret, salt, name, KEY_BYTES));
@@ -41,10 +46,15 @@ export class SealingKey {
   /** Decrypts `sealed`. Returns undefined if it is damaged, or was encrypted with another key or under another name. */
   open(name: string, sealed: Uint8Array): Buffer | undefined {
     if (sealed.length < SEAL_BYTES) return undefined;
-    const opening = this.opening(name, sealed.subarray(-SEAL_BYTES));
-    const bytes = Buffer.alloc(sealed.length - SEAL_BYTES);
-    opening.update(sealed.subarray(0, -SEAL_BYTES), bytes);
-    return opening.isWhole() ? bytes : undefined;
+    const bytes = Buffer.from(sealed.subarray(0, -SEAL_BYTES));
+    return this.openInPlace(name, bytes, sealed.subarray(-SEAL_BYTES)) ? bytes : undefined;
+  }
+
+  /** Decrypts all encrypted bytes, given the SEAL_BYTES that follow them. If it returns false, they must not be used. */
+  openInPlace(name: string, bytes: Uint8Array, end: Uint8Array): boolean {
+    const opening = this.opening(name, end);
+    opening.update(bytes, bytes);
+    return opening.isWhole();
   }
 
   /** Starts a streaming encryption, for bytes that arrive in pieces. */

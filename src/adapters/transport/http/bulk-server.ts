@@ -148,10 +148,13 @@ async function get(
   }
   const sentBytes = range === undefined ? sizeBytes : range.end + 1 - range.start;
   if (range !== undefined && !acceptsStripe) handler.noteClientBytes?.(sentBytes); // DataNodes read no ranges
-  if (!(stored instanceof Blob)) await unsent.room(stripe === undefined ? sentBytes : sizeBytes, request.signal);
-  const blob = await readable(stored, range);
+  // A gateway can authenticate an encrypted file only as a whole.
+  const isInFile = stored instanceof Blob || (stripe === undefined && range === undefined);
+  const offersFile = request.headers.has(ACCEPT_FILE_HEADER) && isInFile && sentBytes >= LOCAL_BYTES_MIN;
+  if (!offersFile && !(stored instanceof Blob)) await unsent.room(stripe === undefined ? sentBytes : sizeBytes, request.signal);
+  const blob = offersFile ? undefined : await readable(stored, range);
   if (request.method !== "HEAD") traffic.sentBytes += sentBytes;
-  if (request.headers.has(ACCEPT_FILE_HEADER) && stored instanceof Blob && sentBytes >= LOCAL_BYTES_MIN)
+  if (offersFile)
     return new Response(range === undefined ? String(sizeBytes) : `${sentBytes} ${range.start}`, { status: FILE_STATUS });
   const start = range?.start ?? 0;
   const path = stored instanceof Blob && request.method !== "HEAD" ? await prefetch?.(start, sentBytes) : undefined;

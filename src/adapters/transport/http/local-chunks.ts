@@ -22,8 +22,6 @@ export type FindLocalFiles = (http: string) => LocalChunkFiles | undefined;
 
 type Send = (request: HttpRequest) => Promise<HttpReply>;
 
-const PROBE = new Uint8Array(1);
-
 export class LocalChunkConnections extends HttpConnections {
   readonly #findFiles: FindLocalFiles;
   /** Whether the DataNode has accepted the last chunk. If not, its disk may be full, so nothing is written there unasked. */
@@ -109,9 +107,9 @@ async function get(
     // If one byte is in the page cache, the others usually are, too. A probe loads its own page, so each takes another one.
     if (
       request.onCached !== undefined &&
-      files.readCached(chunk, PROBE, Number(start) + randomInt(Math.min(Number(size), CHUNK_BYTES_MAX) || 1))
+      files.isCached(chunk, Number(start) + randomInt(Math.min(Number(size), CHUNK_BYTES_MAX) || 1))
     ) {
-      request.onCached({ path: files.pathOf(chunk), read: (target) => files.readCached(chunk, target, Number(start)) });
+      request.onCached(files.cachedFile(chunk, Number(start)));
       return { status: 200, body: NO_BYTES };
     }
     const isUncached = request.onCached !== undefined;

@@ -50,20 +50,20 @@ async function started(change: (real: LocalChunkFiles) => Partial<LocalChunkFile
   };
   const server = startHttpServer(runtime, { host: "127.0.0.1", port: 0, bulk, metrics: () => "" });
   const find = (): LocalChunkFiles | undefined => {
-    const real = localChunkFiles(directory, DISK, runtime.log);
+    const real = localChunkFiles(directory, DISK, runtime.log, key);
     if (real === undefined) return undefined;
-    const { stage, read, readCached, pathOf } = { ...real, ...change(real) };
+    const { read, ...others } = { ...real, ...change(real) };
     const noted = async (chunk: string, target: Uint8Array, start?: number, isUncached?: boolean) => {
       seen.reads.push(await read(chunk, target, start, isUncached));
       return seen.reads.at(-1) === true;
     };
-    return { stage, read: noted, readCached, pathOf };
+    return { ...others, read: noted };
   };
   const client = new HttpBulkClient(runtime, undefined, new LocalChunkConnections(find));
   const put = (index: number, checksum = SUM, signal?: AbortSignal) =>
     client.putChunk(server.address, idOf(index), "/a", BYTES, checksum, signal);
   await put(0);
-  const staging = stagingDirectory(directory, DISK);
+  const staging = stagingDirectory(directory, DISK, key);
   return {
     ...{ directory, staging, seen, put, client, find, http: server.address },
     isWhole: async (index: number) => BYTES.equals(await client.getChunk(server.address, idOf(index))),
@@ -102,7 +102,10 @@ test("chunks that are sent together with the first one wait for its receipt, and
 
 test("a chunk in the page cache is left to be read later, but only with the DataNode's permission", async () => {
   let isCached = true;
-  using node = await started(() => ({ readCached: (_, target, start) => isCached && BYTES.copy(target, 0, start) > 0 }));
+  using node = await started((real) => ({
+    isCached: () => isCached,
+    cachedFile: (chunk, start) => ({ ...real.cachedFile(chunk, start), read: (target) => BYTES.copy(target, 0, start) > 0 }),
+  }));
   const files: CachedFile[] = [];
   const get = () => node.client.getChunk(node.http, idOf(0), { onCached: (file) => files.push(file) });
   expect(await get()).toHaveLength(0);
@@ -121,7 +124,7 @@ writeFileSync(probe, "x");
 const canTell = new CachedReader().read(probe, 0, new Uint8Array(1));
 
 test.if(canTell)("only the second read of a chunk fills the page cache (needs RWF_NOWAIT)", async () => {
-  using node = await started(() => ({ readCached: () => false }));
+  using node = await started(() => ({ isCached: () => false }));
   const [path, bytes] = [chunkPath(node.directory, idOf(7)), randomBytes(2 ** 22 + 5)];
   writeFileSync(path, bytes, { flush: true });
   evictFromCache(join(path, ".."));
@@ -212,14 +215,40 @@ test("files that a dead gateway has left are removed when they are old, and at a
   expect(readdirSync(node.staging)).toEqual([]);
 });
 
-test("the files of an encrypted DataNode, or of another one, are never used", async () => {
-  using node = await started(undefined, new SealingKey(Buffer.alloc(KEY_BYTES, 7)));
-  await node.put(1);
-  expect(await node.isWhole(1)).toBe(true);
-  expect(node.seen).toMatchObject({ puts: ["socket", "socket"], reads: [] });
-  expect(readdirSync(join(node.directory, "chunks", "incoming"))).toEqual([]);
+const [KEY, OTHER_KEY] = [7, 8].map((byte) => new SealingKey(Buffer.alloc(KEY_BYTES, byte)));
+
+test("files are never used with another key than the DataNode's, or with another disk ID", async () => {
+  using node = await started(undefined, KEY);
   using plain = await started();
+  for (const key of [undefined, OTHER_KEY]) expect(localChunkFiles(node.directory, DISK, runtime.log, key)).toBeUndefined();
+  expect(localChunkFiles(plain.directory, DISK, runtime.log, KEY)).toBeUndefined();
   expect(localChunkFiles(plain.directory, "disk-2", runtime.log)).toBeUndefined();
+});
+
+test("with the key, whole chunks go through encrypted files, and the DataNode reads the ranges", async () => {
+  using node = await started(undefined, KEY);
+  expect((await node.put(1)).sizeBytes).toBe(BYTES.length);
+  expect(KEY.open(`chunk ${idOf(1)}`, readFileSync(chunkPath(node.directory, idOf(1))))).toEqual(BYTES);
+  expect([await node.isWhole(0), await node.isWhole(1)]).toEqual([true, true]);
+  const range = await node.client.getChunk(node.http, idOf(1), { range: { start: 1, end: 299_000 } });
+  expect(BYTES.subarray(1, 299_001).equals(range)).toBe(true);
+  expect(node.seen).toMatchObject({ puts: ["socket", "file"], reads: [true, true] });
+});
+
+test("an encrypted file that was changed or swapped is not read, and the pages of none are offered for sending", async () => {
+  using node = await started(undefined, KEY);
+  const sealed = readFileSync(chunkPath(node.directory, idOf(0)));
+  writeFileSync(chunkPath(node.directory, idOf(1)), sealed);
+  await node.put(2);
+  const changed = readFileSync(chunkPath(node.directory, idOf(2)));
+  changed[1000] ^= 1;
+  writeFileSync(chunkPath(node.directory, idOf(2)), changed);
+  expect([await codeFrom(node.isWhole(1)), await codeFrom(node.isWhole(2))]).toEqual(["CORRUPT", "CORRUPT"]);
+  expect(node.seen.reads).toEqual([false, false]);
+  const [intact, ...damaged] = [0, 1, 2].map((index) => node.find().cachedFile(idOf(index), 0));
+  const target = Buffer.alloc(BYTES.length);
+  expect(damaged.map((file) => file.read(target))).toEqual([false, false]);
+  expect([intact.path, intact.read(target), target.equals(BYTES)]).toEqual([undefined, canTell, canTell]);
 });
 
 test("a request can name only a file in the staging directory, and cannot have a body as well", async () => {
