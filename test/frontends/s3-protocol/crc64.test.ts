@@ -36,3 +36,14 @@ test("CRC-64/NVME agrees with another implementation for pieces of any size, als
   });
   fc.assert(property, { seed: 1, numRuns: 300 });
 });
+
+test("without SIMD, as on an x64 processor that lacks AVX, CRC-64/NVME is the same", async () => {
+  const bytes = Uint8Array.from({ length: 300_000 }, (_, at) => Math.imul(at * at + 1, 2654435761) >>> 13);
+  const script = `
+    import { Crc64 } from ${JSON.stringify(Bun.resolveSync("../../../src/frontends/s3-protocol/crc64/crc64.ts", import.meta.dir))};
+    const [crc, bytes] = [new Crc64(), await Bun.stdin.bytes()];
+    for (const piece of [bytes.subarray(0, 9), bytes.subarray(9)]) crc.update(piece);
+    process.stdout.write(crc.digest());`;
+  const { stdout } = Bun.spawnSync([process.execPath, "--eval", script], { stdin: bytes, env: { BUN_JSC_useWasmSIMD: "0" } });
+  expect(stdout.toString("hex")).toBe((await createCRC64("9a6c9329ac4bc9b5")).init().update(bytes).digest("hex"));
+});

@@ -22,29 +22,50 @@ const BLOCK_AT = 24 * KIB;
 
 interface Kernel {
   readonly heap: Buffer;
-  fold(window: number, at: number, end: number): void;
+  /** Missing without SIMD. */
+  fold?(window: number, at: number, end: number): void;
   update(crc: bigint, at: number, end: number): bigint;
 }
 
 let loaded: Kernel | undefined;
 
-function loadKernel(): Kernel {
+function instantiate(): Kernel {
   const { exports } = new WebAssembly.Instance(new WebAssembly.Module(Buffer.from(KERNEL_MODULE, "base64")));
   const { memory, fold, update } = exports as unknown as Omit<Kernel, "heap"> & { readonly memory: WebAssembly.Memory };
-  const heap = Buffer.from(memory.buffer);
+  return { heap: Buffer.from(memory.buffer), fold, update };
+}
+
+/** For an x64 processor without AVX, where the runtime refuses modules with SIMD. It uses only the first table. */
+function bytewiseKernel(): Kernel {
+  const heap = Buffer.alloc(BLOCK_AT + BLOCK_BYTES);
+  const view = new DataView(heap.buffer, heap.byteOffset, heap.length);
+  const update = (crc: bigint, start: number, end: number): bigint => {
+    let [low, high] = [Number(BigInt.asIntN(32, crc)), Number(BigInt.asIntN(32, crc >> 32n))];
+    for (let at = start; at < end; at += 1) {
+      const entryAt = 8 * ((low ^ view.getUint8(at)) & 255);
+      low = ((low >>> 8) | (high << 24)) ^ view.getInt32(entryAt, true);
+      high = (high >>> 8) ^ view.getInt32(entryAt + 4, true);
+    }
+    return (BigInt(high) << 32n) | BigInt(low >>> 0);
+  };
+  return { heap, update };
+}
+
+function loadKernel(): Kernel {
+  const kernel = WebAssembly.validate(Buffer.from(KERNEL_MODULE, "base64")) ? instantiate() : bytewiseKernel();
   for (let byte = 0; byte < 256; byte += 1) {
     let crc = BigInt(byte);
     for (let table = 0; table < 8; table += 1) {
       for (let bit = 0; bit < 8; bit += 1) crc = (crc >> 1n) ^ ((crc & 1n) * CRC64_POLYNOMIAL);
-      heap.writeBigUInt64LE(crc, 8 * (256 * table + byte));
+      kernel.heap.writeBigUInt64LE(crc, 8 * (256 * table + byte));
     }
   }
-  return { heap, fold, update };
+  return kernel;
 }
 
 /** The CRC register after one more block. WebAssembly passes it as a signed number. */
 function updated({ heap, fold, update }: Kernel, crc: bigint, block: Uint8Array): bigint {
-  if (block.length < 2 * SPAN_BYTES) {
+  if (fold === undefined || block.length < 2 * SPAN_BYTES) {
     heap.set(block, BLOCK_AT);
     return update(crc, BLOCK_AT, BLOCK_AT + block.length);
   }
