@@ -3,7 +3,7 @@
  * each, to learn the lengths of sub-messages. This one writes into the buffer at once. It leaves as much room for a length as the
  * last one at that depth needed, and moves the bytes after it in the rare case that this was wrong. Encoding takes half as long.
  */
-import { assert } from "../base/errors.ts";
+import { assert, QdfsError } from "../base/errors.ts";
 
 /** An undocumented method of Node's Buffer. It takes half the time of `write` for short strings. */
 interface WritableBuffer extends Buffer {
@@ -18,6 +18,8 @@ const SHORT_BYTES = 12;
 const VARINT_BYTES_MAX = 10;
 /** JavaScript's shift operators work below this number. */
 const TWO_31 = 2 ** 31;
+/** The largest uint64, as it is rounded in a double. */
+const UINT64_MAX = 2 ** 64;
 const ASCII_MAX = 127;
 
 export class DirectWriter {
@@ -44,7 +46,7 @@ export class DirectWriter {
     return this.int64(value);
   }
 
-  /** `value` must be a safe integer. */
+  /** `value` must be a safe integer. @throws QdfsError BAD_REQUEST if it needs more than 64 bits */
   uint64(value: number): this {
     return this.uint32(value);
   }
@@ -140,7 +142,10 @@ export class DirectWriter {
 
   #varint(value: number): void {
     let rest = value;
-    for (; rest >= TWO_31; rest = Math.floor(rest / 128)) this.#buffer[this.#at++] = (rest % 128) | 128;
+    for (; rest >= TWO_31; rest = Math.floor(rest / 128)) {
+      if (rest > UINT64_MAX) throw new QdfsError("BAD_REQUEST", `the number ${value} is too large`);
+      this.#buffer[this.#at++] = (rest % 128) | 128;
+    }
     for (; rest > 127; rest >>>= 7) this.#buffer[this.#at++] = (rest & 127) | 128;
     this.#buffer[this.#at++] = rest;
   }

@@ -26,6 +26,10 @@ test("numbers at every edge are written as protobufjs writes them", () => {
   }
 });
 
+test("a number that does not fit into 64 bits is refused", () => {
+  for (const value of [2 ** 65, Number.POSITIVE_INFINITY]) expect(() => new DirectWriter().uint64(value)).toThrow("too large");
+});
+
 test("strings of one to four bytes a character, short and long", () => {
   for (const character of ["a", "\u00e9", "\u20ac", "\u{1f600}", "\u0000"]) {
     for (const count of [0, 1, 12, 24, 25, 48, 49, 200]) {
