@@ -391,6 +391,8 @@ export interface StorageRequest {
    * current setting, which initially is one hour, or until a disk runs low.
    */
   readonly dropCopiesAfterMs?: number;
+  /** Without `dropCopiesAfterMs`: return to the initial setting. */
+  readonly automaticDropTime?: boolean;
   /** Whether clients write shards instead of copies, which is faster. Default: the current setting, initially false. */
   readonly directShards?: boolean;
   /** Only say what would change. */

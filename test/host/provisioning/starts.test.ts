@@ -187,6 +187,18 @@ test("only an edit of --storage replaces a stronger code", async () => {
   expect(await declare("f", 2, 1)).toBe("set");
 });
 
+test.each([{ automaticDropTime: true }, { dropCopiesAfterMs: 3_600_000 }])(
+  "%j is repeated without a warning on a store that has the default time",
+  async (time) => {
+    const storage = { k: 2, m: 2, dropCopiesAfterMs: 3_600_000, holders: [] };
+    using _ = spyOn(shared.target.client, "refreshMap").mockResolvedValue({ ...shared.client.map, storage });
+    const starter = prepareStart(Object.keys(time)[0]);
+    for (const said of ["first", "again"])
+      await provisionStorage(starter, { k: 2, m: 2, ...time }, async () => starter.said.push(said));
+    expect(starter.said).toEqual(["first", "again"]);
+  },
+);
+
 test("--storage is applied after an interrupted first start, but not to a store that has files", async () => {
   const { client } = shared.target;
   const status = await client.status();
