@@ -74,8 +74,8 @@ export function formatStoragePlan(
   const [now, then] = [diskBytes, Math.round(after.space * chunkBytes)].map((bytes) => formatSize(bytes));
   const estimate = `large files of ${formatSize(chunkBytes)}, with old versions and the trash, take ${after.k === 0 ? "about" : "at least"} ${then} instead of ${now}`;
   const change = [
-    `now   ${formatScheme(before)}`,
-    `then  ${formatScheme(after)}`,
+    `from  ${formatScheme(before)}`,
+    `to    ${formatScheme(after)}`,
     ...(chunkBytes === 0 ? [] : [estimate]),
     ...(before.k > 0 && after.k > 0
       ? ["each chunk becomes copies first, and needs their space until they are dropped again"]

@@ -148,7 +148,7 @@ test.if(LONG)("docs/operations/erasure-coding.md changes the code of a cluster",
   await using guide = await TypedDocument.open("docs/operations/erasure-coding.md");
   await guide.serve("qdfs up --temp --no-s3 --nodes 6 --storage 4+2");
   expect(await guide.run("head -c 2000000 /dev/urandom | qdfs put - /a; qdfs storage")).toContain("4+2: large files take 1.5");
-  expect(await guide.type("set")).toMatch(/then +2\+2: large files take 2 times.*everything is stored as copies/s);
+  expect(await guide.type("set")).toMatch(/to +2\+2: large files take 2 times.*everything is stored as copies/s);
   expect(guide.left).toEqual([]);
 });
 
