@@ -2,13 +2,13 @@
  * What the disks of a running cluster give: the usable space, and how many of them may fail. A disk is a file system here, so
  * DataNodes that share one also share its space and its failure. Pure.
  */
-import { sum, sumBy } from "../base/arithmetic.ts";
+import { sum } from "../base/arithmetic.ts";
 import { groupBy } from "../base/group-by.ts";
 import type { NodeNumber } from "../base/ids.ts";
 import { type Code, shardHoldersOf } from "../cluster/capacity/storage.ts";
 import { fittingCode } from "../cluster/capacity/storage-plan.ts";
-import { fileSystemOf, totalSpaceOf } from "../cluster/capacity/total-space.ts";
-import { type SpaceLimit, type UsableSpace, usableSpaceOf } from "../cluster/capacity/usable-space.ts";
+import { fileSystemOf, holdableBytesOf } from "../cluster/capacity/total-space.ts";
+import { spaceLimitsOf, type UsableSpace, usableSpaceOf } from "../cluster/capacity/usable-space.ts";
 import { hostOf } from "../cluster/map/hosts.ts";
 import { placeable } from "../cluster/map/standing.ts";
 import { superNodesOf, votersOf } from "../cluster/map/supernodes.ts";
@@ -55,14 +55,15 @@ export function layoutOf(map: ClusterMap, status: Reports): Layout | undefined {
   // A disk has at least one DataNode, so no more disks may fail than `qdfs status` allows DataNodes to.
   const withoutOutage = Math.min(byMap.withoutOutage, spareShards, failuresTolerated(map, status.storage));
   const ofSuperNodes = superNodeTolerance(map, status, disks);
-  const space = usableSpaceOf(map, limitsOf(disks));
+  const limits = spaceLimitsOf(staying, (disk) => holdableBytesOf(disk) - LOGS_BYTES);
+  const space = usableSpaceOf(map, limits);
   // The placement does not know file systems, so a code could put too many shards on a shared one.
   const code = disks.length === staying.length && !staying.some(({ lacksSimd }) => lacksSimd) ? fittingCode(map) : undefined;
-  const coded = code && usableSpaceOf({ ...map, storage: { ...code, dropCopiesAfterMs: 0, holders: [] } }, limitsOf(disks));
+  const coded = code && usableSpaceOf({ ...map, storage: { ...code, dropCopiesAfterMs: 0, holders: [] } }, limits);
   return {
     dataNodes: staying.length,
     fileSystems: disks.length,
-    rawBytes: sumBy(disks, sizeOf),
+    rawBytes: holdableBytesOf(staying),
     ...space,
     failuresWithoutLoss: Math.min(byMap.withoutLoss, spareShards),
     failuresWithoutOutage: Math.min(withoutOutage, ofSuperNodes),
@@ -77,20 +78,6 @@ export function layoutOf(map: ClusterMap, status: Reports): Layout | undefined {
 
 function diskOf(report: NodeStatus): string {
   return fileSystemOf(report) ?? String(report.node.number);
-}
-
-function sizeOf(disk: Disk): number {
-  const { usedBytes, roomBytes } = totalSpaceOf(disk);
-  return usedBytes + roomBytes;
-}
-
-function limitsOf(disks: readonly Disk[]): readonly SpaceLimit[] {
-  // A DataNode can reach its own --capacity before its file system is full.
-  const limited = [...disks, ...disks.flat().map((report) => [report])];
-  return limited.map((disk) => ({
-    nodes: disk.map(({ node }) => node.number),
-    sizeBytes: Math.max(0, sizeOf(disk) - LOGS_BYTES),
-  }));
 }
 
 /** The map names a new code or a new holder at once, but the stored stripes can take days to follow. */

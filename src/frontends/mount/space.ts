@@ -2,8 +2,8 @@
 
 import type { Client } from "../../client/client.ts";
 import { isOperatingFailure } from "../../core/base/errors.ts";
-import { diskBytesPerByte } from "../../core/cluster/capacity/storage.ts";
-import { totalSpaceOf } from "../../core/cluster/capacity/total-space.ts";
+import { holdableBytesOf, roomBytesOf } from "../../core/cluster/capacity/total-space.ts";
+import { fittingBytesOf } from "../../core/cluster/capacity/usable-space.ts";
 import type { Clock } from "../../core/ports.ts";
 import { NodeState, type StatusReply } from "../../core/wire/generated/messages.ts";
 import type { Quota } from "./quotas.ts";
@@ -53,10 +53,9 @@ export class SpaceMeter {
   }
 
   #spaceOf({ nodes, policy, files }: StatusReply): Space {
-    const overhead = diskBytesPerByte({ ...this.#client.map, policy });
+    const map = { ...this.#client.map, policy };
     const up = nodes.filter(({ node }) => node.state !== NodeState.DOWN);
-    const { usedBytes, roomBytes } = totalSpaceOf(up);
-    const totalBytes = Math.floor((usedBytes + roomBytes) / overhead);
-    return { totalBytes, freeBytes: Math.floor(roomBytes / overhead), files };
+    const totalBytes = fittingBytesOf(map, up, holdableBytesOf);
+    return { totalBytes, freeBytes: Math.min(totalBytes, fittingBytesOf(map, up, roomBytesOf)), files };
   }
 }

@@ -4,8 +4,8 @@
  */
 import type { Client } from "../../client/client.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
-import { diskBytesPerByte } from "../../core/cluster/capacity/storage.ts";
-import { type SpaceReport, totalSizeBytesOf, totalSpaceOf } from "../../core/cluster/capacity/total-space.ts";
+import { roomBytesOf, type SpaceReport, totalSizeBytesOf } from "../../core/cluster/capacity/total-space.ts";
+import { fittingBytesOf } from "../../core/cluster/capacity/usable-space.ts";
 import type { ObservedMap } from "../../core/cluster/health/health.ts";
 import { hostOf, isLocalOnly } from "../../core/cluster/map/hosts.ts";
 import { NO_ADDRESS } from "../../core/cluster/map/map.ts";
@@ -79,16 +79,15 @@ export function figuresOf({ map, answering, metrics }: ServerAnswers, machine?: 
   const canList = superNodes.some(({ answers }) => answers);
 
   const reports = drives.filter(isOnline).flatMap((node) => spaceReportIn(metrics.get(nodeName(node.number)), node) ?? []);
-  const raw = { totalBytes: totalSizeBytesOf(reports), freeBytes: totalSpaceOf(reports).roomBytes };
-  const asUsable = (bytes: number): number => Math.floor(bytes / diskBytesPerByte(map));
+  const totalBytes = fittingBytesOf(map, reports, totalSizeBytesOf);
   return {
     isReadable: canList && canReadAll(map, answering),
     isHealthy: canList && canWriteAll(map, answering),
     nodes: count([...hosts], (host) => running.has(host)),
     drives: count(drives, isOnline),
     ownDrives: count(ownDrives, isOnline),
-    raw,
-    usable: { totalBytes: asUsable(raw.totalBytes), freeBytes: asUsable(raw.freeBytes) },
+    raw: { totalBytes: totalSizeBytesOf(reports), freeBytes: roomBytesOf(reports) },
+    usable: { totalBytes, freeBytes: Math.min(totalBytes, fittingBytesOf(map, reports, roomBytesOf)) },
   };
 }
 

@@ -117,6 +117,9 @@ test("the capacity is that of the DataNodes that are up, and the room for files 
     roomBytes: 9 * GIB,
     mayShareDisks: false,
   });
+  const large = { ...disk, capacityBytes: 100 * GIB };
+  const unequal = statusOf(observationsOf({ statuses: { ...statuses, 4: large } })).capacity;
+  expect(unequal?.roomBytes).toBeWithin(9 * GIB, 15 * GIB);
   expect(statusOf(observationsOf({ hosts: ["a", "a", "b", "c"] })).capacity?.mayShareDisks).toBe(true);
   expect(statusOf(observationsOf({ headless: true })).capacity).toBeNull();
 });

@@ -12,7 +12,7 @@ const { map: BASE } = new MemoryCluster();
 function figures({ up = [1, 2, 3], hosts = "abc", devices = "123", capacity = 100, canList = true, last = {}, ...more } = {}) {
   const nodes = BASE.nodes.map((node, at) => ({ ...node, grpc: `${hosts[at]}:1`, hostId: hosts[at], ...(at === 2 && last) }));
   const textOf = (device: string): string =>
-    `qdfs_stored_bytes ${GIB}\nqdfs_free_bytes ${10 * GIB + FREE_BYTES_MIN}\nqdfs_capacity_bytes ${capacity * GIB}\n` +
+    `qdfs_stored_bytes ${GIB}\nqdfs_free_bytes ${(more.free?.[device] ?? 10) * GIB + FREE_BYTES_MIN}\nqdfs_capacity_bytes ${capacity * GIB}\n` +
     (device ? `qdfs_file_system_used_bytes{device="${device}"} ${90 * GIB - FREE_BYTES_MIN}\n` : "");
   const metrics = new Map(up.map((number) => [`dn-${number}`, textOf(devices[number - 1])]));
   if (canList) metrics.set("sn-1", "");
@@ -40,6 +40,7 @@ test.each([
   ["a shared file system", { hosts: "aab", devices: "111" }, { raw: space(200, 20) }],
   ["DataNodes that name no file system", { devices: "" }, { raw: space(300, 30) }],
   ["a limited capacity", { capacity: 4 }, { usable: space(4, 3) }],
+  ["two small disks", { free: { 1: 1, 2: 1 } }, { raw: space(282, 12), usable: space(91, 1) }],
   ["an erasure code", { storage: { k: 2, m: 1 } }, { usable: space(200, 20) }],
 ])("MinIO's figures describe %s", (_, state, expected) => {
   expect(figures(state)).toMatchObject(expected);

@@ -27,6 +27,16 @@ export function totalSpaceOf(nodes: readonly SpaceReport[]): TotalSpace {
   return { usedBytes: sumBy(disks, usedOn), roomBytes: sumBy(disks, roomOn), mayShareDisks: new Set(hosts).size < hosts.length };
 }
 
+/** What the DataNodes hold, and can still write. */
+export function holdableBytesOf(nodes: readonly SpaceReport[]): number {
+  const { usedBytes, roomBytes } = totalSpaceOf(nodes);
+  return usedBytes + roomBytes;
+}
+
+export function roomBytesOf(nodes: readonly SpaceReport[]): number {
+  return totalSpaceOf(nodes).roomBytes;
+}
+
 /** The size of the file systems, including other programs' data, as far as the capacities of the DataNodes allow. */
 export function totalSizeBytesOf(nodes: readonly SpaceReport[]): number {
   return sumBy(byFileSystem(nodes), sizeOf);
@@ -37,7 +47,7 @@ export function fileSystemOf({ node, fileSystem }: Pick<NodeStatus, "node" | "fi
   return node.hostId && fileSystem ? `${node.hostId} ${fileSystem.device}` : undefined;
 }
 
-function byFileSystem(nodes: readonly SpaceReport[]): readonly (readonly SpaceReport[])[] {
+export function byFileSystem(nodes: readonly SpaceReport[]): readonly (readonly SpaceReport[])[] {
   return [...groupBy(nodes, (status) => fileSystemOf(status) ?? status.node.number).values()];
 }
 

@@ -2,6 +2,9 @@
 import { sumBy } from "../../base/arithmetic.ts";
 import type { NodeNumber } from "../../base/ids.ts";
 import type { ClusterMap } from "../../wire/generated/messages.ts";
+import { placeable } from "../map/standing.ts";
+import { diskBytesPerByte } from "./storage.ts";
+import { byFileSystem, type SpaceReport } from "./total-space.ts";
 import { plannedHolders, plannedReplicas } from "./weights.ts";
 
 /** The space that these DataNodes can fill together. */
@@ -19,6 +22,23 @@ export interface UsableSpace {
 
 /** Even equal disks do not become full at quite the same time. What fits in between is promised only above this share. */
 const LATE_SHARE_MIN = 0.1;
+
+/** Measures some DataNodes together, as the functions of total-space.ts do. */
+type Measure = (reports: readonly SpaceReport[]) => number;
+
+/** One limit for each file system, and one for each DataNode, which can reach its own --capacity first. */
+export function spaceLimitsOf(reports: readonly SpaceReport[], measure: Measure): readonly SpaceLimit[] {
+  const limited = [...byFileSystem(reports), ...reports.map((report) => [report])];
+  return limited.map((disk) => ({ nodes: disk.map(({ node }) => node.number), sizeBytes: Math.max(0, measure(disk)) }));
+}
+
+/** The size of the large files that fit into the measured space. DataNodes without a report add nothing, and limit nothing. */
+export function fittingBytesOf(map: ClusterMap, reports: readonly SpaceReport[], measure: Measure): number {
+  const evenBytes = Math.floor(measure(reports) / diskBytesPerByte(map));
+  if (map.partitions.length === 0 || placeable(map).length < map.policy.n) return evenBytes;
+  const heard = reports.filter(({ usedBytes, freeBytes }) => usedBytes + freeBytes > 0);
+  return Math.min(evenBytes, usableSpaceOf(map, spaceLimitsOf(heard, measure)).usableBytes);
+}
 
 export function usableSpaceOf(map: ClusterMap, limits: readonly SpaceLimit[]): UsableSpace {
   const placement = { replicas: plannedReplicas(map), holders: plannedHolders(map) };

@@ -4,8 +4,9 @@ import { type NodeNumber, nodeName } from "../../../core/base/ids.ts";
 import { formatCount, formatMany, formatSize } from "../../../core/base/units.ts";
 import { VERSION } from "../../../core/base/version.ts";
 import { DIRECT_SHARDS_GAIN } from "../../../core/cluster/capacity/code-advice.ts";
-import { diskBytesPerByte, formatCode, formatStorageWork, thinStripes } from "../../../core/cluster/capacity/storage.ts";
-import { canHoldBytes, totalSpaceOf } from "../../../core/cluster/capacity/total-space.ts";
+import { formatCode, formatStorageWork, thinStripes } from "../../../core/cluster/capacity/storage.ts";
+import { canHoldBytes, roomBytesOf, totalSpaceOf } from "../../../core/cluster/capacity/total-space.ts";
+import { fittingBytesOf } from "../../../core/cluster/capacity/usable-space.ts";
 import { alarmAbout } from "../../../core/cluster/health/alarm.ts";
 import { newestBackup } from "../../../core/cluster/health/backup-status.ts";
 import { lacksReplicas } from "../../../core/cluster/health/health.ts";
@@ -78,7 +79,7 @@ function capacityOf({ map, status }: Observations): Status["capacity"] {
   const up = status?.nodes.filter(({ node, version }) => node.state !== NodeState.DOWN && version !== "") ?? [];
   if (up.length === 0) return null;
   const total = totalSpaceOf(up);
-  const roomBytes = Math.floor(total.roomBytes / diskBytesPerByte(map));
+  const roomBytes = fittingBytesOf(map, up, roomBytesOf);
   return { ...total, capacityBytes: total.usedBytes + total.roomBytes, roomBytes, nodes: up.length };
 }
 
