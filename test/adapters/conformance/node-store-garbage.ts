@@ -55,6 +55,9 @@ export function nodeStoreGarbageConformance(name: string, open: () => OpenNodeSt
           unchecked: false,
           chunkDigest: "",
           parityChecked: false,
+          sectionBytes: 1 << 20,
+          sectionChecksums: Buffer.alloc(48, 7),
+          trusted: false,
         };
         const row = (chunk: string, owner: string) => ({ chunk, owner, sizeBytes: stripe.sizeBytes, checksum: stripe.checksum });
         const recorded = (chunk: string, hasCopy: boolean) => ({ chunk, stripe, hasCopy, recordedAtMs: 5 });

@@ -142,6 +142,7 @@ describe("in a store with many buckets and users", () => {
 
   test("all losses are reported, but only the first ones search the file for their lines", async () => {
     await Promise.all(Array.from({ length: 12 }, (_, n) => store.client.put(`/app${n}/file`, Buffer.from("content"))));
+    await Promise.all(Array.from({ length: 12 }, (_, n) => store.client.remove(`/app${n}/file`)));
     const declaration = declare(tables(12, (n) => `[buckets.app${n}]\ntrash = false`));
     using searches = spyOn(declaration.source, "locationOf");
     const { losses } = await applyDeclaration(store.target, declaration, { dryRun: true });

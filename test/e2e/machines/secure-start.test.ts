@@ -67,19 +67,21 @@ test.each(
   const store = await storeIn(home.path, command);
   const file = join(store.data, "generated_secrets");
   let log = "";
+  let generated: Key | undefined;
   for (const [env, isGiven] of [
     [{}, false],
     [GIVEN_ENV, true],
     [{}, true],
   ] as const) {
     await using server = await store.start(flags, env);
-    expect([await server.accepts(secretsIn(file)), await server.accepts(GIVEN)]).toEqual([!isGiven, isGiven]);
+    generated ??= secretsIn(file);
+    expect([await server.accepts(generated), await server.accepts(GIVEN)]).toEqual([!isGiven, isGiven]);
     expect(server.said().includes(`The generated root key is in ${file}`)).toBe(!isGiven);
     log += server.said();
   }
   expect(statSync(file).mode & 0o777).toBe(0o600);
   expect(secretsIn(file).recoveryKey !== "").toBe(flags.length > 0);
-  for (const secret of [secretsIn(file).secretKey, GIVEN.secretKey, "qdfs1-", "qdfs-recovery-"])
+  for (const secret of [generated.secretKey, GIVEN.secretKey, "qdfs1-", "qdfs-recovery-"])
     expect(log).not.toContain(secret);
 });
 

@@ -81,6 +81,20 @@ describe("in an open cluster", () => {
   });
   const replicasOf = async (path: string) => (await cluster.client.stat(path)).replicas.map(({ node }) => node).sort();
 
+  test("every server writes and reads, and names the version and the DataNodes", async () => {
+    expect(cluster.hosts.size).toBe(0);
+    for (const [at, address] of cluster.addresses.entries()) {
+      using one = new PlainFiles(address);
+      const put = await one.call("Put", { path: "each", content, contentType: "text/plain", metadata: { a: "b" } });
+      const datanodes = await replicasOf("/each");
+      expect(put).toMatchObject({ version: at + 1, guarantee: "linearizable", datanodes, sizeBytes: 5 });
+      expect(datanodes).toContain(put.coordinator);
+      const file = { version: at + 1, versionId: put.versionId, contentType: "text/plain", metadata: { a: "b" } };
+      expect(await one.call("Get", { path: "/each" })).toMatchObject({ file, content, datanodes });
+      expect(await one.call("Stat", { path: "/each" })).toMatchObject({ file, content: Buffer.of(), datanodes });
+    }
+  });
+
   test("a checksum of an unknown kind is a bad argument, and only a wrong one is damage", async () => {
     const path = "/summed";
     const endsOf = async (checksum: string) => [
@@ -97,20 +111,6 @@ describe("in an open cluster", () => {
     expect(await cluster.client.head(path)).toBeUndefined();
     expect(await endsOf(checksumOf(content).toUpperCase())).toEqual(["OK", "OK"]);
     await cluster.client.remove(path);
-  });
-
-  test("every server writes and reads, and names the version and the DataNodes", async () => {
-    expect(cluster.hosts.size).toBe(0);
-    for (const [at, address] of cluster.addresses.entries()) {
-      using one = new PlainFiles(address);
-      const put = await one.call("Put", { path: "each", content, contentType: "text/plain", metadata: { a: "b" } });
-      const datanodes = await replicasOf("/each");
-      expect(put).toMatchObject({ version: at + 1, guarantee: "linearizable", datanodes, sizeBytes: 5 });
-      expect(datanodes).toContain(put.coordinator);
-      const file = { version: at + 1, versionId: put.versionId, contentType: "text/plain", metadata: { a: "b" } };
-      expect(await one.call("Get", { path: "/each" })).toMatchObject({ file, content, datanodes });
-      expect(await one.call("Stat", { path: "/each" })).toMatchObject({ file, content: Buffer.of(), datanodes });
-    }
   });
 
   test("a relative path may begin with a dot, and an absolute one is taken as given", async () => {

@@ -32,6 +32,9 @@ const STRIPE = {
   unchecked: false,
   chunkDigest: "",
   parityChecked: false,
+  sectionBytes: 0,
+  sectionChecksums: Buffer.alloc(0),
+  trusted: false,
 };
 
 class Shelf implements BulkHandler {
