@@ -112,7 +112,7 @@ describe("the newest backup", () => {
   });
 
   test("that was never made is reported, but is not a problem", () => {
-    expect(backupAge(observationsOf())?.words).toContain("no backup of");
+    expect(backupAge(observationsOf())?.words).toContain("no copy of the cluster map");
     expect(isHealthy(findings({}))).toBe(true);
     expect(backupAge(observationsOf({ headless: true }))).toBeUndefined();
   });

@@ -57,6 +57,7 @@ const MAY_BE_ABSENT = new Set([
   "NodeStatus.health",
   "NodeStatus.oldDatabase",
   "PutFilePiece.file",
+  "ReadBlocks.section",
   "Reclaim.purge",
   "Reclaim.readsOf",
   "Reclaim.replacedAfter",

@@ -115,7 +115,7 @@ export class Cluster {
       peers: { call, doubtful: () => false, inOrder: (nodes) => nodes },
       alarms: { requireRoom: () => {}, raise: () => {}, clear: () => {} },
       repairSpace: { reserve: () => {}, spaceForShard: (_chunk, stripe) => ({ repairBytes: shardBytesOf(stripe) }) },
-      copyFaults: { damaged: () => {}, repaired: () => {} },
+      copyFaults: { damaged: () => {}, repaired: () => {}, obsolete: () => {} },
       onFatal: (error) => Promise.reject(error),
     };
     const holders = new Holders(base);
