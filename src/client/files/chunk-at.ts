@@ -3,7 +3,7 @@
 import { codeOf, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { refuseSealed } from "../../core/register/sealed.ts";
-import { chunkAt } from "../../core/wire/extents.ts";
+import { chunksFrom, usedBytesOf } from "../../core/wire/extents.ts";
 import type { Version } from "../../core/wire/generated/messages.ts";
 import { readChunk } from "../chunks/download.ts";
 import type { FileChunk, FileVersion, OperationOptions } from "../types.ts";
@@ -22,9 +22,13 @@ export async function readChunkAt(
   if (!Number.isSafeInteger(offset) || offset < 0 || offset >= sizeBytes)
     throw new QdfsError("BAD_USAGE", `offset ${offset} is not within ${path}@${version.version}, which has ${sizeBytes} bytes`);
   // A version that has been through JSON has no usable extents.
-  const known = extents[0]?.checksums instanceof Uint8Array ? chunkAt({ extents, sizeBytes }, offset) : undefined;
+  const [known] = extents[0]?.checksums instanceof Uint8Array ? chunksFrom({ extents, sizeBytes }, offset) : [];
   try {
-    if (known !== undefined) return { offset: known.startByte, bytes: await readChunk(ports, path, known.chunk) };
+    if (known !== undefined) {
+      const start = known.used?.start ?? 0;
+      const read = { start, end: start + usedBytesOf(known) - 1, isIsolated: true };
+      return { offset: known.startByte + start, bytes: await readChunk(ports, path, known, known.used && read) };
+    }
   } catch (error) {
     if (codeOf(error) === "CORRUPT") await findSame(ports, path, version, options);
     throw error;

@@ -4,7 +4,10 @@ import type { PurgeReply, PurgeRequest } from "./generated/messages.ts";
 /** What a purge deletes. */
 export type PurgeScope = Omit<PurgeRequest, "id" | "step" | "absent">;
 
-export type PurgeCounts = Omit<PurgeReply, "done" | "skipped" | "hasMoreSkipped" | "causes" | "mayHaveOldNames" | "unwiped">;
+export type PurgeCounts = Omit<
+  PurgeReply,
+  "done" | "skipped" | "hasMoreSkipped" | "causes" | "mayHaveOldNames" | "unwiped" | "ranged"
+>;
 
 export const NOTHING_PURGED: PurgeCounts = {
   trashFiles: 0,
