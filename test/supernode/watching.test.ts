@@ -32,6 +32,28 @@ describe("a watcher", () => {
     expect(clock.monotonicMs() - beganMs).toBeLessThan(WATCH_WAIT_MS + 100);
   });
 
+  test("hears of each single change within 50 ms, but of a stream of changes in large batches", async () => {
+    const { cluster, ask, begin } = await start();
+    const { clock, timers } = cluster.runtime;
+    let position = begin;
+    for (const [at, pauseMs] of [500, 3, 3, 40, 3, 700, 3].entries()) {
+      const putMs = clock.monotonicMs() + pauseMs;
+      timers.after(pauseMs, () => cluster.accept([1, 2, 3], `/${at}`, ballot(5, 1), head(1)));
+      const answer = await ask(position);
+      expect([shown(answer), clock.monotonicMs() - putMs < 50]).toEqual([[`/${at}@1`], true]);
+      position = answer.position;
+    }
+    for (let at = 0; at < 1_000; at += 1)
+      timers.after(2 * at, () => cluster.accept([1, 2, 3], `/s/${at}`, ballot(5, 1), head(1)));
+    let answers = 0;
+    for (let seen = 0; seen < 1_000; answers += 1) {
+      const answer = await ask(position);
+      seen += answer.files.length;
+      position = answer.position;
+    }
+    expect(answers).toBeLessThan(12);
+  });
+
   test("never sees a version that was accepted and not chosen", async () => {
     const { cluster, ask, begin } = await start();
     for (const node of cluster.nodes) node.onSettle = () => ({});

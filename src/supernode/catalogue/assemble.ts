@@ -44,8 +44,19 @@ export function assembleCatalogue(parts: CatalogueParts) {
   const bookmarks = new Bookmarks({ runtime, control, others, freshness, listingWait });
   const watching = new WatchService({ runtime, catalogue, store, freshness, bookmarks });
   const isHeard = (node: NodeNumber): boolean => heartbeat(node) !== undefined;
-  const followers = new LogFollowers({ runtime, nodes, catalogue, listingWait, generationGuard, isHeard });
-  const housekeeping = new Housekeeping({ runtime, workers, store, catalogue, settler, listingWait, followers, onMaintenance });
+  const isWatched = (): boolean => watching.isWatched;
+  const followers = new LogFollowers({ runtime, nodes, catalogue, listingWait, generationGuard, isHeard, isWatched });
+  const housekeeping = new Housekeeping({
+    runtime,
+    workers,
+    store,
+    catalogue,
+    settler,
+    listingWait,
+    followers,
+    isWatched,
+    onMaintenance,
+  });
 
   /** Called with every new map. */
   const followMap = (): void => {

@@ -30,6 +30,11 @@ import { WholePast } from "./whole-past.ts";
 
 /** Pause between two commits of the catalogue while no listing waits. */
 const CATALOGUE_COMMIT_MS = 400;
+/**
+ * While somebody watches, a pause lasts only so long for each change that came before it. So a single change is passed on at
+ * once, and with more than 100 changes a second the pauses grow to their usual length.
+ */
+export const WATCHED_PAUSE_MS = 10;
 /** Changes of one DataNode that were read but not listed, about 300 bytes each. At this limit, reading its log pauses. */
 const PENDING_CHANGES_MAX = 32_768;
 /** Listed files whose ballot is cached, so that a late replica's report needs no look-up. About 200 bytes each. */
@@ -57,6 +62,8 @@ export class Catalogue {
   readonly #watchers = new Set<() => void>();
   #onWaiting: () => void = () => undefined;
   #committedMs: number;
+  /** When the next commit is due if somebody watches, monotonic. */
+  #watchedDueMs = Number.NEGATIVE_INFINITY;
   /** The last map that `followMap` has seen. */
   #followed: ClusterMap;
   /** The reason why the next commit must rebuild the catalogue from scratch; empty if no rebuild is needed. */
@@ -155,6 +162,7 @@ export class Catalogue {
     if (log.erasures >= ERASED_KEPT_MAX && !isFirst) this.#outdate("more files were erased than the change logs remember");
     const complete = batch.changes.length < CHANGES_MAX;
     log.readThrough(batch.through, batch.current, complete, this.#runtime.clock.monotonicMs());
+    if (this.hasReady) this.#onWaiting();
   }
 
   /** Whether nothing is known of an erased file. It may have been written, deleted and erased while no log was read. */
@@ -251,8 +259,20 @@ export class Catalogue {
   }
 
   /** Commits unless the last commit was very recent. Large transactions are cheaper, and skip early versions of a hot file. */
-  commitWhenDue(): void {
-    if (this.#runtime.clock.monotonicMs() - this.#committedMs >= CATALOGUE_COMMIT_MS) this.commit();
+  commitWhenDue(isWatched = false): void {
+    if (this.dueInMs(isWatched) <= 0) this.commit();
+  }
+
+  /** The time until `commitWhenDue` commits. */
+  dueInMs(isWatched: boolean): number {
+    const isAwaited = isWatched && this.hasReady;
+    const dueMs = Math.min(this.#committedMs + CATALOGUE_COMMIT_MS, isAwaited ? this.#watchedDueMs : Number.POSITIVE_INFINITY);
+    return dueMs - this.#runtime.clock.monotonicMs();
+  }
+
+  /** True if changes can be listed now. */
+  get hasReady(): boolean {
+    return this.#ready.size > 0;
   }
 
   /**
@@ -261,6 +281,7 @@ export class Catalogue {
    */
   commit(): void {
     this.#committedMs = this.#runtime.clock.monotonicMs();
+    if (this.hasReady) this.#watchedDueMs = Number.POSITIVE_INFINITY; // a commit that fails is not repeated early
     this.#outdated = this.#store.damage ?? this.#outdated;
     if (this.#outdated !== "") this.#beginAnew();
     if (this.#ready.size + this.#erased.size > 0) {
@@ -278,6 +299,7 @@ export class Catalogue {
       const atMs = Math.round(this.#runtime.clock.wallMs());
       this.#apply({ files, erased: erased.map((one) => ({ ...one, atMs })) });
       this.revisions.note([...files, ...erased]);
+      this.#watchedDueMs = this.#committedMs + WATCHED_PAUSE_MS * this.#ready.size;
       this.#ready.clear();
       for (const { path, ballot } of [...listed, ...erased]) this.#settledThrough(path, ballot);
       this.#erased.clear();
@@ -343,7 +365,7 @@ export class Catalogue {
     return this.#pending.size + this.#erased.size > 0;
   }
 
-  /** `run` is called when a change or an erasure begins to wait. */
+  /** `run` is called when a change or an erasure begins to wait, and when changes can be listed. */
   onWaiting(run: () => void): void {
     this.#onWaiting = run;
   }

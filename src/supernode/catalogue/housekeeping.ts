@@ -23,6 +23,7 @@ export interface HousekeepingParts {
   readonly settler: CatalogueSettler;
   readonly listingWait: ListingWait;
   readonly followers: LogFollowers;
+  readonly isWatched: () => boolean;
   /** Further work, done whenever the progress is stored. */
   readonly onMaintenance: () => void;
 }
@@ -31,7 +32,8 @@ export class Housekeeping {
   readonly #parts: HousekeepingParts;
   readonly #sweeper: Worker;
   readonly #maintainer: Worker;
-  #isSweepScheduled = false;
+  /** When the next sweep is due, monotonic. Infinite if none is scheduled. */
+  #sweepAtMs = Number.POSITIVE_INFINITY;
 
   constructor(parts: HousekeepingParts) {
     this.#parts = parts;
@@ -70,15 +72,20 @@ export class Housekeeping {
   }
 
   #scheduleSweep(): void {
-    if (this.#isSweepScheduled) return;
-    this.#isSweepScheduled = true;
-    this.#sweeper.schedule(SWEEP_MS);
+    const { runtime, catalogue, isWatched } = this.#parts;
+    const isAwaited = catalogue.hasReady && isWatched();
+    if (!isAwaited && Number.isFinite(this.#sweepAtMs)) return;
+    const delayMs = isAwaited ? Math.min(SWEEP_MS, Math.max(0, Math.ceil(catalogue.dueInMs(true)))) : SWEEP_MS;
+    const atMs = runtime.clock.monotonicMs() + delayMs;
+    if (atMs >= this.#sweepAtMs) return;
+    this.#sweepAtMs = atMs;
+    this.#sweeper.schedule(delayMs);
   }
 
   #sweep(): void {
-    this.#isSweepScheduled = false;
-    const { catalogue, settler, listingWait } = this.#parts;
-    this.#progress(this.#sweeper, () => catalogue.commitWhenDue());
+    this.#sweepAtMs = Number.POSITIVE_INFINITY;
+    const { catalogue, settler, listingWait, isWatched } = this.#parts;
+    this.#progress(this.#sweeper, () => catalogue.commitWhenDue(isWatched()));
     settler.sweep(listingWait.hurried);
     this.#sweeper.advance();
     if (catalogue.hasWaiting) this.#scheduleSweep();

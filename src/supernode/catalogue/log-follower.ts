@@ -1,7 +1,8 @@
 /**
  * Follows the change log of one DataNode: asks for the entries after the last one read, and passes the answers to the
  * catalogue. The node answers as soon as there is something new. While no listing waits, it is asked at most every
- * FOLLOW_PAUSE_MS, so that a loaded cluster sends a few large batches instead of many small ones.
+ * FOLLOW_PAUSE_MS, so that a loaded cluster sends a few large batches instead of many small ones. For a watcher, the pause
+ * after a small batch is shorter.
  */
 
 import { exponentialMs } from "../../core/base/concurrency/backoff.ts";
@@ -14,7 +15,7 @@ import { CHANGES_MAX, CHANGES_WAIT_MS, QUORUM_TIMEOUT_MS, RECONNECT_BASE_MS, REC
 import type { Runtime } from "../../core/ports.ts";
 import type { Node, NodeHealth } from "../../core/wire/generated/messages.ts";
 import type { Nodes } from "../membership/nodes.ts";
-import type { Catalogue } from "./catalogue.ts";
+import { type Catalogue, WATCHED_PAUSE_MS } from "./catalogue.ts";
 
 /** Only a leader can tell this. An incarnation that a standby does not know may be the next one of its leader. */
 export const FOLLOWS_COPY =
@@ -57,6 +58,9 @@ export class LogFollower {
   /** True while a listing waits for the logs. */
   readonly #hurried: () => boolean;
   readonly #heard: (generation: number, incarnation: string) => void;
+  readonly #isWatched: () => boolean;
+  /** The number of changes in the last answer. */
+  #batchSize = 0;
   #stopped = false;
   #failures = 0;
   /** True if an answer was processed since the start or since the last failure. */
@@ -83,7 +87,9 @@ export class LogFollower {
     catalogue: Catalogue,
     hurried: () => boolean,
     heard: (generation: number, incarnation: string) => void,
+    isWatched: () => boolean,
   ) {
+    this.#isWatched = isWatched;
     this.#number = number;
     this.#runtime = runtime;
     this.#pauses = new Pauses(runtime.timers);
@@ -113,13 +119,19 @@ export class LogFollower {
         this.#failures = 0;
         this.unreached = undefined;
         this.otherLevel = undefined;
-        if (next === "later" || (next === "new" && !this.#hurried())) await this.#pause(FOLLOW_PAUSE_MS);
+        if (next === "later") await this.#pause(FOLLOW_PAUSE_MS);
+        else if (next === "new" && !this.#hurried()) await this.#pause(this.#pauseMs);
       } catch (error) {
         if (!isOperatingFailure(error)) throw error;
         this.#failed(error);
         await this.#pause(exponentialMs(RECONNECT_BASE_MS, this.#failures, RECONNECT_MAX_MS));
       }
     }
+  }
+
+  get #pauseMs(): number {
+    const isAwaited = this.#batchSize > 0 && this.#isWatched();
+    return isAwaited ? Math.min(FOLLOW_PAUSE_MS, WATCHED_PAUSE_MS * this.#batchSize) : FOLLOW_PAUSE_MS;
   }
 
   stop(): void {
@@ -161,6 +173,7 @@ export class LogFollower {
       return "now";
     }
     this.#catalogue.take(this.#number, changes);
+    this.#batchSize = changes.changes.length;
     // A long log is listed page by page, because one transaction for all that can be pending would block this server for seconds.
     if (this.#hurried() || changes.through < changes.current) this.#catalogue.commit();
     this.#inTouch = true;

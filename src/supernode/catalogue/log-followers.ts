@@ -16,6 +16,7 @@ export interface LogFollowersParts {
   readonly generationGuard: GenerationGuard;
   /** True if the node has sent a heartbeat. */
   readonly isHeard: (node: NodeNumber) => boolean;
+  readonly isWatched: () => boolean;
 }
 
 export class LogFollowers {
@@ -42,9 +43,9 @@ export class LogFollowers {
   }
 
   #follow(number: NodeNumber): void {
-    const { runtime, nodes, catalogue, listingWait } = this.#parts;
+    const { runtime, nodes, catalogue, listingWait, isWatched } = this.#parts;
     const heard = (generation: number, incarnation: string): void => this.#heard(number, generation, incarnation);
-    const follower = new LogFollower(number, runtime, nodes, catalogue, () => listingWait.hurried, heard);
+    const follower = new LogFollower(number, runtime, nodes, catalogue, () => listingWait.hurried, heard, isWatched);
     this.#followers.set(number, follower);
     void follower.run();
   }

@@ -36,6 +36,8 @@ import type { Freshness } from "./freshness.ts";
 const PAGE_MAX = 1_000;
 /** How many requests may wait at once. Each commit of the catalogue that has something new wakes them all. */
 const WATCHERS_MAX = 1_000;
+/** A watcher that has got its answer is expected to ask again within this time. */
+const RETURNS_MS = 1_000;
 
 interface Page {
   readonly log: string;
@@ -68,12 +70,19 @@ export class WatchService {
   /** The last page that was read. Readers that are up to date all want the same one. */
   #page: Page | undefined;
   #isOver = false;
+  /** When a watcher last ended a wait, monotonic. */
+  #wokenMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: WatchServiceParts, pageMax = PAGE_MAX) {
     this.#parts = parts;
     this.#runtime = parts.runtime;
     this.#store = parts.store;
     this.#pageMax = pageMax;
+  }
+
+  /** Whether somebody waits for changes, or is about to. */
+  get isWatched(): boolean {
+    return this.#waiting.size > 0 || this.#runtime.clock.monotonicMs() - this.#wokenMs < RETURNS_MS;
   }
 
   /**
@@ -172,6 +181,7 @@ export class WatchService {
       });
     });
     this.#waiting.delete(wake);
+    this.#wokenMs = this.#runtime.clock.monotonicMs();
     cancel();
     unwatch();
   }
