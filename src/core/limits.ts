@@ -136,6 +136,8 @@ export const CHUNK_MEMORY_WAIT_MS = 50_000;
 export const RACE_ATTEMPTS_MAX = 5;
 /** Files that a recursive command processes at a time. */
 export const FILES_IN_FLIGHT = 64;
+/** The number of archived versions that one request reads (P37). */
+export const ARCHIVE_READ_MAX = 256;
 
 // --------------------------------------------------------------------------------- changes of configurations
 /** Partitions that change at a time. Each replica scans its files once for all changes that begin together. */

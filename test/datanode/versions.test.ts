@@ -7,8 +7,11 @@ import { archivedName, bucketName } from "../../src/core/base/register-name.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../src/core/cluster/map/map.ts";
 import { LOCK } from "../../src/core/cluster/retention/locks.ts";
 import { HEAD_BYTES_MAX, METADATA_BYTES_MAX, SETTINGS_KNOWN_MS } from "../../src/core/limits.ts";
+import { Want } from "../../src/core/wire/generated/messages.ts";
+import { Archive } from "../../src/datanode/coordinator/archive.ts";
 import { ContentSource } from "../../src/datanode/coordinator/content-source.ts";
 import { Coordinator } from "../../src/datanode/coordinator/coordinator.ts";
+import { Replica } from "../../src/datanode/replica/replica.ts";
 import { LONG } from "../support/long.ts";
 import { codeFrom } from "../support/refusal.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
@@ -137,6 +140,95 @@ test("a file whose last version was discarded does not exist", async () => {
   expect(await until(codeFrom(client.read("/b/f")))).toBe("NOT_FOUND");
   expect(await until(codeFrom(client.versions("/b/f")))).toBe("NOT_FOUND");
   expect(await until(client.put("/b/f", contentOf(2)))).toMatchObject({ version: 2 });
+});
+
+/** A file with 40 versions, most of them archived, and the ids of all, oldest first. */
+async function withManyVersions() {
+  const made = await versioned();
+  const { client, until } = made;
+  await write(client, until, "/b/f", 40);
+  const ids = (await until(client.versions("/b/f"))).map(({ version, operation: { random } }) => ({ version, random })).reverse();
+  const idOf = (version: number) => ids[version - 1] ?? { version, random: "" };
+  const left = async () => (await until(client.versions("/b/f"))).map(({ version }) => version);
+  const discard = (some: typeof ids) => until(Promise.all(some.map((id) => codeFrom(client.removeVersion("/b/f", id)))));
+  return { ...made, ids, idOf, left, discard };
+}
+
+test("discards that wait for one file share a commit, and each gets its own answer", async () => {
+  const { client, cluster, until, ids, idOf, left, discard } = await withManyVersions();
+  await until(client.amend("/b/f", idOf(9), { [LOCK.HOLD]: "ON" }));
+  cluster.accepts.length = 0;
+  const codes = await discard([...ids.slice(0, 25), { version: 26, random: "0".repeat(16) }, idOf(4), idOf(39)]);
+  expect(codes.flatMap((code, at) => (code ? [[at, code]] : []))).toEqual([
+    [8, "NOT_ALLOWED"],
+    [25, "VERSION_DIFFERS"],
+    [26, "NOT_FOUND"],
+  ]);
+  expect(cluster.accepts.filter(({ path }) => path === "/b/f").length).toBeLessThanOrEqual(3 * 4);
+  expect(await left()).toEqual([40, 38, 37, 36, 35, 34, 33, 32, 31, 30, 29, 28, 27, 26, 9]);
+  const sizeBytes = (await until(client.versions("/b/f"))).reduce((sum, one) => sum + one.sizeBytes, 0);
+  expect(await until(client.usage("/b"))).toMatchObject({ storedBytes: 3 * sizeBytes });
+  await discard(ids.slice(25).reverse());
+  expect(Buffer.from((await until(client.read("/b/f"))).bytes).equals(contentOf(9))).toBe(true);
+});
+
+test.each(["is locked just before", "fails"])(
+  "a version stays, and no other, if the deletion of its register %s",
+  async (how) => {
+    const { client, until, ids, idOf, left, discard } = await withManyVersions();
+    const { remove } = Archive.prototype;
+    using _ = spyOn(Archive.prototype, "remove").mockImplementation(async function (this: Archive, ...args) {
+      if (args[1].version === 6 && how === "fails") throw new QdfsError("DATA_DIR_UNUSABLE", "the disk has failed");
+      // The register is amended by its own name, because the file's queue is busy.
+      const id = { version: args[2].version, random: idOf(6).random };
+      if (args[1].version === 6) await client.amend(archivedName("/b/f", 6), id, { [LOCK.HOLD]: "ON" });
+      return await remove.apply(this, args);
+    });
+    const codes = await discard(ids.slice(0, 12));
+    expect(codes.flatMap((code, at) => (code ? [at + 1] : []))).toEqual([6]);
+    expect((await left()).slice(-2)).toEqual([13, 6]);
+    const sizeBytes = (await until(client.versions("/b/f"))).reduce((sum, one) => sum + one.sizeBytes, 0);
+    expect(await until(client.usage("/b"))).toMatchObject({ storedBytes: 3 * sizeBytes });
+  },
+);
+
+test("a discard with a condition is judged only by a head that is chosen", async () => {
+  const { client, cluster, until, idOf } = await withManyVersions();
+  const [third] = await until(client.versions("/b/f", { below: 4, limit: 1 }));
+  const { mutate } = Coordinator.prototype;
+  let outcome: Promise<unknown> | undefined;
+  const wasProposed: boolean[] = [];
+  using _ = spyOn(Coordinator.prototype, "mutate").mockImplementation(function (this: Coordinator, ...args) {
+    const mutated = mutate.apply(this, args);
+    const isDue = () => wasProposed.push(cluster.accepts.some(({ path }) => path === "/b/f")) > 0;
+    if (third && args[0].discard?.version === 40) outcome ??= this.discardOld("/b/f", third, 5_000, isDue);
+    return mutated;
+  });
+  cluster.accepts.length = 0;
+  await until(client.removeVersion("/b/f", idOf(40)));
+  expect(await until(outcome ?? Promise.resolve())).toBe("discarded");
+  expect(new Set(wasProposed)).toEqual(new Set([true]));
+});
+
+test("archived versions are listed with few requests, and rightly if a replica has missed a change", async () => {
+  const { client, cluster, until, idOf } = await withManyVersions();
+  const served = () => [...cluster.readsServed.values()].reduce((sum, count) => sum + count, 0);
+  const before = served();
+  await until(client.versions("/b/f"));
+  expect(served() - before).toBeLessThan(8);
+  const register = archivedName("/b/f", 2);
+  const old = cluster.member(1).store.register(register);
+  await until(client.amend("/b/f", idOf(2), { [LOCK.HOLD]: "ON" }));
+  cluster.runtime.advance(1_000);
+  // The replica that is asked for the head answers with the value from before the amendment.
+  const { submit } = Replica.prototype;
+  let staleAnswers = 0;
+  using _ = spyOn(Replica.prototype, "submit").mockImplementation(function (this: Replica, body, reply) {
+    const isStale = body.read?.path === register && body.read.want === Want.HEAD && staleAnswers++ === 0;
+    submit.call(this, body, (answer) => reply(isStale && answer.held ? { held: { ...answer.held, ...old } } : answer));
+  });
+  expect((await until(client.versions("/b/f"))).at(-2)).toMatchObject({ version: 2, headers: { [LOCK.HOLD]: "ON" } });
+  expect(staleAnswers).toBeGreaterThan(1);
 });
 
 test("a deletion can be recorded without a file", async () => {

@@ -203,4 +203,11 @@ export const COLLECTOR_GUARD_BUGS: readonly UnitTestBug[] = [
       "has accepted",
     ],
   ]),
+  ...disabledGuards("src/datanode/coordinator/file-change.ts", "test/datanode/versions.test.ts", [
+    ["P38: a discard is combined although its register stays", "stays < 0 ? joining", "true ? joining", "locked just before"],
+    ["P38: a conditional discard is combined", "|| this.#isConditional ", "", "with a condition"],
+  ]),
+  ...disabledGuards("src/client/files/archive-reads.ts", "test/datanode/versions.test.ts", [
+    ["P37: a batched read trusts a stale replica", "newest.holders.size === quorum.size && ", "", "has missed"],
+  ]),
 ];

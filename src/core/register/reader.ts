@@ -209,9 +209,7 @@ class Reading {
   #decide(): void {
     if (this.#tally.vote() !== "won") return;
     const newest = newestIn(this.#answers, ({ held }) => held);
-    const { ballot, holders } = newest;
-    const { configuration } = this.#request;
-    const isKnown = newest.isMarked || (isCountable(ballot, configuration) && reaches(configuration, decisiveNeed, holders));
+    const isKnown = decidesRead(newest, this.#request.configuration);
     if (isKnown) this.#deliver(newest);
     else if (this.#allOthersFailed()) this.#widenOrSettle();
   }
@@ -311,6 +309,12 @@ class Reading {
       )
       .catch(this.#reject);
   }
+}
+
+/** Whether a read may return the newest value that R answers show. */
+export function decidesRead(newest: NewestBallot, configuration: Configuration): boolean {
+  const { ballot, holders } = newest;
+  return newest.isMarked || (isCountable(ballot, configuration) && reaches(configuration, decisiveNeed, holders));
 }
 
 /**

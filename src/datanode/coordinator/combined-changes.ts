@@ -3,13 +3,15 @@
  * wait behind it. Each is applied to the head that results from the previous one. They become chosen together, or not at all.
  */
 
+import { ignoreFailure } from "../../core/base/errors.ts";
 import type { NodeNumber } from "../../core/base/ids.ts";
 import { KIB } from "../../core/limits.ts";
-import type { Decision } from "../../core/register/decide.ts";
+import { type Decision, WINDOW_OPERATIONS } from "../../core/register/decide.ts";
 import { isInline } from "../../core/register/head.ts";
 import type { ProposalOutcome } from "../../core/register/proposer.ts";
 import type { Head } from "../../core/wire/generated/messages.ts";
 import type { Attempt } from "./attempt.ts";
+import type { PlannedDiscard } from "./decider.ts";
 
 /** Inline bytes of combined changes (P38) in one accept, not counting those of the first. */
 const COMBINED_BYTES_MAX = 256 * KIB;
@@ -25,13 +27,17 @@ export interface WaitingChange {
   readonly sentContent: Uint8Array;
   /** The new version on top of a head that is about to be proposed. Undefined if this change needs a proposal of its own. */
   joining(head: Head): NewVersion | undefined;
+  /** Looks this change up if it discards an old version of `base`, without a condition. Otherwise it needs its own turn. */
+  joiningDiscard(base: Head): Promise<PlannedDiscard> | undefined;
   /** Called when this change was proposed together with an earlier one, and W replicas have accepted both. */
-  taken(decision: NewVersion, acks: number, holders: Iterable<NodeNumber>): void;
+  taken(decision: Change, acks: number, holders: Iterable<NodeNumber>): void;
 }
 
-interface Companion {
+type Waiting = readonly { readonly change: WaitingChange | undefined }[];
+
+export interface Companion {
   readonly change: WaitingChange;
-  readonly decision: NewVersion;
+  readonly decision: Change;
 }
 
 export class CombinedChanges {
@@ -39,15 +45,14 @@ export class CombinedChanges {
   readonly #companions: readonly Companion[];
   /** The head that results from the last change. */
   readonly head: Head;
-  /** The head that is sent to the replicas. It is `head` plus the number of changes that joined the first one. */
+  /** The head that is sent to the replicas. It is `head` plus the number of new versions that joined the first one. */
   readonly proposedHead: Head;
 
-  /** `waiting` lists the queued changes in order. They join the first change until one of them needs a proposal of its own. */
-  constructor(attempt: Attempt, first: Change, waiting: readonly { readonly change: WaitingChange | undefined }[]) {
+  constructor(attempt: Attempt, first: Change, companions: readonly Companion[]) {
     this.#attempt = attempt;
-    this.#companions = first.kind === "changed" ? companionsOf(first, waiting) : [];
+    this.#companions = companions;
     this.head = (this.#companions.at(-1)?.decision ?? first).head;
-    this.proposedHead = this.joined === 0 ? this.head : { ...this.head, combined: this.joined };
+    this.proposedHead = this.joined === 0 || first.kind !== "changed" ? this.head : { ...this.head, combined: this.joined };
   }
 
   /** How many changes joined the first. */
@@ -57,7 +62,9 @@ export class CombinedChanges {
 
   /** The inline contents to propose, newest first. `own` is the content of the first change, or null if it has none. */
   contents(own: Uint8Array | null): Uint8Array[] {
-    const sent = this.#companions.filter(({ decision }) => isInline(decision.version)).map(({ change }) => change.sentContent);
+    const sent = this.#companions
+      .filter(({ decision }) => decision.kind === "changed" && isInline(decision.version))
+      .map(({ change }) => change.sentContent);
     return (own === null ? sent : [own, ...sent]).reverse();
   }
 
@@ -84,7 +91,33 @@ export class CombinedChanges {
   }
 }
 
-function companionsOf(first: NewVersion, waiting: readonly { readonly change: WaitingChange | undefined }[]): Companion[] {
+/**
+ * The waiting discards that join the discard `first`. Those that would be refused, or cannot be looked up, are left for their
+ * own turn. Nothing has an effect yet.
+ */
+export async function discardsJoining(
+  first: Change,
+  waiting: Waiting,
+): Promise<readonly (Companion & { readonly planned: PlannedDiscard })[]> {
+  const candidates = waiting.slice(0, WINDOW_OPERATIONS - 1);
+  const plans = await Promise.all(candidates.map(({ change }) => change?.joiningDiscard(first.head)?.catch(ignoreFailure)));
+  const companions = [];
+  let { head } = first;
+  let oldest = first.outcome.operation.stamp;
+  for (const [at, { change }] of candidates.entries()) {
+    const planned = plans[at];
+    const decision = planned?.decide(head);
+    if (change === undefined || planned === undefined || decision?.kind !== "revised") continue;
+    oldest = Math.min(oldest, decision.outcome.operation.stamp);
+    if (decision.head.forgotten >= oldest) break; // the final head must record every outcome (P12)
+    companions.push({ change, decision, planned });
+    head = decision.head;
+  }
+  return companions;
+}
+
+/** The waiting changes join the new version `first` in order, until one of them needs a proposal of its own. */
+export function versionsJoining(first: NewVersion, waiting: Waiting): readonly Companion[] {
   const companions: Companion[] = [];
   let { head } = first;
   let oldest = first.outcome.operation.stamp;

@@ -17,12 +17,13 @@ const FIELD_BYTES = 12;
 export function requestSizeBytes(body: RequestBody): number {
   const traceBytes = body.trace === undefined ? 0 : TRACE_BYTES;
   const about = body.read ?? body.accept ?? body.prepare;
-  if (!about) return OVERHEAD_BYTES + sizeBytes(body);
+  if (!about || body.read?.archived?.length) return OVERHEAD_BYTES + sizeBytes(body);
   return OVERHEAD_BYTES + traceBytes + about.path.length * UTF8_BYTES_MAX + (body.accept ? storedBytes(body.accept) : 0);
 }
 
 export function answerSizeBytes(body: AnswerBody): number {
   if (body.held) return OVERHEAD_BYTES + body.held.head.length + body.held.content.length;
+  if (body.heldArchive) return body.heldArchive.registers.reduce((sum, held) => sum + answerSizeBytes({ held }), OVERHEAD_BYTES);
   if (body.blocks && !body.blocks.stripe) return OVERHEAD_BYTES + body.blocks.content.length + body.blocks.checksums.length;
   if (body.accepted || body.refused) return OVERHEAD_BYTES;
   if (body.promised) return OVERHEAD_BYTES + body.promised.head.length;
@@ -48,6 +49,6 @@ export function reservedBytes(request: Request): number {
   if (request.read?.want === Want.CONTENT || request.fetch) return INLINE_BYTES_MAX;
   if (request.blocks)
     return (request.blocks.sizeBytes > RANGE_REQUEST_BYTES_MAX ? 0 : request.blocks.sizeBytes) + 2 * BLOCK_BYTES_MAX;
-  if (request.changes || request.scan || request.compare) return BATCH_BYTES_MAX;
+  if (request.changes || request.scan || request.compare || request.read?.archived?.length) return BATCH_BYTES_MAX;
   return 1024;
 }

@@ -518,7 +518,7 @@ function writeAccept(w: DirectWriter, m: Message): void {
   if (m.useReserve != null) w.uint32(88).bool(m.useReserve);
 }
 function readRead(r: StrictReader, outer: number): Message {
-  const m: Message = { path: "", want: 0, version: 0, age: false, cacheGroup: "" };
+  const m: Message = { path: "", want: 0, version: 0, age: false, cacheGroup: "", archived: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -527,6 +527,7 @@ function readRead(r: StrictReader, outer: number): Message {
       case 24: m.version = r.uint64(); break;
       case 32: m.age = r.bool(); break;
       case 42: m.cacheGroup = r.string(); break;
+      case 50: case 48: r.uint64s(tag, m.archived); break;
       default: r.skip(tag);
     }
   }
@@ -539,6 +540,7 @@ function writeRead(w: DirectWriter, m: Message): void {
   if (m.version != null) w.uint32(24).uint64(m.version);
   if (m.age != null) w.uint32(32).bool(m.age);
   if (m.cacheGroup != null) w.uint32(42).string(m.cacheGroup);
+  if (m.archived?.length > 0) { w.uint32(50).fork(); for (const value of m.archived) w.uint64(value); w.ldelim(); }
 }
 function readUncache(r: StrictReader, outer: number): Message {
   const m: Message = { cacheGroup: "" };
@@ -1870,6 +1872,7 @@ function readAnswer(r: StrictReader, outer: number): Message {
       case 482: if (m.reclaimed === undefined) body += 1; m.reclaimed = m.reclaimed == null && !r.merges ? readReclaimed(r, r.enter()) : r.merged(tag, m.reclaimed, readReclaimed); break;
       case 490: if (m.uncached === undefined) body += 1; m.uncached = m.uncached == null && !r.merges ? readUncached(r, r.enter()) : r.merged(tag, m.uncached, readUncached); break;
       case 498: if (m.rules === undefined) body += 1; m.rules = m.rules == null && !r.merges ? readBucketRules(r, r.enter()) : r.merged(tag, m.rules, readBucketRules); break;
+      case 530: if (m.heldArchive === undefined) body += 1; m.heldArchive = m.heldArchive == null && !r.merges ? readHeldArchive(r, r.enter()) : r.merged(tag, m.heldArchive, readHeldArchive); break;
       default: r.skip(tag);
     }
   }
@@ -1908,6 +1911,7 @@ function writeAnswer(w: DirectWriter, m: Message): void {
   if (m.reclaimed != null) { w.uint32(482).fork(); writeReclaimed(w, m.reclaimed); w.ldelim(); }
   if (m.uncached != null) { w.uint32(490).fork(); writeUncached(w, m.uncached); w.ldelim(); }
   if (m.rules != null) { w.uint32(498).fork(); writeBucketRules(w, m.rules); w.ldelim(); }
+  if (m.heldArchive != null) { w.uint32(530).fork(); writeHeldArchive(w, m.heldArchive); w.ldelim(); }
 }
 function readFailure(r: StrictReader, outer: number): Message {
   const m: Message = { code: "", message: "", details: "" };
@@ -2007,6 +2011,21 @@ function writeHeld(w: DirectWriter, m: Message): void {
   if (m.ageKnown != null) w.uint32(48).bool(m.ageKnown);
   if (m.ageMs != null) w.uint32(56).uint64(m.ageMs);
   if (m.forgotten != null) w.uint32(64).uint64(m.forgotten);
+}
+function readHeldArchive(r: StrictReader, outer: number): Message {
+  const m: Message = { registers: [] };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.registers.push(readHeld(r, r.enter())); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeHeldArchive(w: DirectWriter, m: Message): void {
+  if (m.registers != null) for (const value of m.registers) { w.uint32(10).fork(); writeHeld(w, value); w.ldelim(); }
 }
 function readFetched(r: StrictReader, outer: number): Message {
   const m: Message = { content: NO_BYTES, held: false };
@@ -6460,6 +6479,7 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   Accepted: { read: readAccepted, write: writeAccepted },
   Refused: { read: readRefused, write: writeRefused },
   Held: { read: readHeld, write: writeHeld },
+  HeldArchive: { read: readHeldArchive, write: writeHeldArchive },
   Fetched: { read: readFetched, write: writeFetched },
   Mutated: { read: readMutated, write: writeMutated },
   Settled: { read: readSettled, write: writeSettled },

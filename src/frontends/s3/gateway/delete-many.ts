@@ -42,7 +42,10 @@ export async function deleteObjects(call: Call): Promise<S3Response> {
   const work = async ([at, object]: [number, XmlNode]) => {
     results[at] = await remove(call, object);
   };
-  await inParallel(objects.entries(), BOUNDS, () => 1, work);
+  // Oldest first: discards of old versions share a commit (P38), but each discard of the current one needs its own.
+  const numbers = objects.map((object) => Number.parseInt(object.textOf("VersionId") ?? "", 10) || 0);
+  const ordered = [...objects.entries()].sort(([a], [b]) => (numbers[a] ?? 0) - (numbers[b] ?? 0));
+  await inParallel(ordered, BOUNDS, () => 1, work);
   return { body: xml("DeleteResult", ...results.filter(({ Error: failed }) => failed !== undefined || !isQuiet)) };
 }
 
