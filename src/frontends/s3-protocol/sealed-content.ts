@@ -159,6 +159,7 @@ export class ObjectKey {
     { segments }: Seal,
     startByte: number,
     isPassing: boolean,
+    pieceBytes: number = DOWNLOAD_PIECE_BYTES,
   ): AsyncGenerator<Uint8Array, undefined> {
     const ciphers = ciphersFrom(derive(this.#secret, "content"), segments, startByte);
     let segment: SegmentCipher | undefined;
@@ -166,7 +167,7 @@ export class ObjectKey {
       while (rest.length > 0) {
         if (!segment?.leftBytes) segment = ciphers.next().value;
         if (segment === undefined) throw damaged();
-        const plain = segment.cipher.update(rest.subarray(0, Math.min(segment.leftBytes, DOWNLOAD_PIECE_BYTES)));
+        const plain = segment.cipher.update(rest.subarray(0, Math.min(segment.leftBytes, pieceBytes)));
         segment.leftBytes -= plain.length;
         rest = rest.subarray(plain.length);
         yield plain;

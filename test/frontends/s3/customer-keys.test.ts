@@ -66,6 +66,18 @@ test.each([0, 13, 200 * KIB + 1, 4 * MIB + 3])("%d bytes come back with their ke
     );
 });
 
+test("a large part has the same ETag in each attempt, and its Content-MD5 is checked", async () => {
+  const begun = await send("POST", "/data/retried?uploads", A);
+  const part = `/data/retried?uploadId=${begun.xml.textOf("UploadId")}&partNumber=1`;
+  const etagOf = async (seed: number) => (await send("PUT", part, A, bytesOf(70 * KIB, seed))).headers.get("etag");
+  const first = await etagOf(1);
+  expect(first).toMatch(/^"[0-9a-f]{32}"$/);
+  expect([(await etagOf(1)) === first, (await etagOf(2)) === first]).toEqual([true, false]);
+  const md5 = { "content-md5": createHash("md5").update(SECRET).digest("base64") };
+  expect(await outcome("PUT", part, { ...A, ...md5 }, bytesOf(70 * KIB))).toBe("400 BadDigest");
+  await send("DELETE", part.replace("&partNumber=1", ""));
+});
+
 test("a wrong, missing or needless key is refused, before the conditions are looked at", async () => {
   const attributes = { "x-amz-object-attributes": "ETag" };
   for (const path of ["/data/secret", "/data/secret?attributes"]) {

@@ -1,6 +1,7 @@
 /** When requests need a client's key (SSE-C), and what they see with it. s3-protocol/sealed-content.ts has the cipher. */
 import type { FoundFile } from "../../../client/files/get.ts";
 import type { FileVersion } from "../../../client/types.ts";
+import { DOWNLOAD_PIECE_BYTES, KIB } from "../../../core/limits.ts";
 import { CUSTOMER_KEY, CUSTOMER_KEY_HEADERS, parseCustomerKey, SOURCE_KEY_HEADERS } from "../../s3-protocol/customer-key.ts";
 import type { S3Request } from "../../s3-protocol/request.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
@@ -9,6 +10,9 @@ import type { Call } from "./call.ts";
 import { ENCRYPTION_HEADERS } from "./encryption.ts";
 
 type Stored = Pick<FileVersion, "headers" | "sizeBytes">;
+
+/** While memory is plentiful, a download decrypts this much at a time, because each piece costs a write. */
+const LARGE_PIECE_BYTES = 512 * KIB;
 
 /** The keys that a request sends, if its operation `supports` their headers. @throws S3Error as parseCustomerKey */
 export function keysIn(
@@ -54,12 +58,19 @@ export function openedVersion<Version extends Stored>(call: Call, stored: Versio
 }
 
 /** A whole file, as it was before its encryption. Its bytes are never pinned, since those go to the socket as they are stored. */
-export function decrypted(whole: FoundFile, key: ObjectKey | undefined): FoundFile {
+export function decrypted(whole: FoundFile, key: ObjectKey | undefined, memory?: Call["memory"]): FoundFile {
   const seal = key && sealOf(whole.version);
   if (key === undefined || seal === undefined) return whole;
   const version = key.open(whole.version);
+  const isRoomy = version.sizeBytes > LARGE_PIECE_BYTES && memory?.addIfPlentiful(LARGE_PIECE_BYTES - DOWNLOAD_PIECE_BYTES);
   const from = (stored: FoundFile, startByte: number): FoundFile => {
-    const passingBody = key.decrypt(stored.passingBody, seal, startByte, true);
+    const passingBody = key.decrypt(
+      stored.passingBody,
+      seal,
+      startByte,
+      true,
+      isRoomy ? LARGE_PIECE_BYTES : DOWNLOAD_PIECE_BYTES,
+    );
     return {
       ...stored,
       version,

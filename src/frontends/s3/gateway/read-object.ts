@@ -67,7 +67,7 @@ export async function getObject(call: Call): Promise<S3Response> {
     const form = storedFormAsked(call);
     if (form === "seal") return { headers: { "content-type": "application/json" }, body: sealDocumentOf(stored.version) };
     const isAsStored = form === "content" && isSealed(stored.version);
-    const found = isAsStored ? asStored(stored) : decrypted(stored, requireKeyOf(call, stored.version));
+    const found = isAsStored ? asStored(stored) : decrypted(stored, requireKeyOf(call, stored.version), call.memory);
     const periods = target.atMs === undefined ? (settings?.versioned ?? []) : [];
     checkConditions(call, found.version, "", versionHeaders(periods, found.version));
     const answer = part === undefined ? ranged(call, found, wanted) : onePart(call, found, part);
