@@ -86,7 +86,7 @@ describe.skipIf(!canLosePower)("after a power loss", () => {
     const runtime = realRuntime("quiet");
     const answered = new Set<string>();
     const localFiles = (disk: string): LocalChunkFiles | undefined => {
-      const files = localChunkFiles(dataDir, disk, runtime.log);
+      const files = localChunkFiles(dataDir, disk, runtime);
       const stage: LocalChunkFiles["stage"] = async (bytes, chunk) => {
         const file = await files?.stage(bytes, chunk);
         return file && { ...file, release: () => void [file.release(), answered.add(chunk)] };

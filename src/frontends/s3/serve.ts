@@ -190,8 +190,8 @@ async function openResources(options: S3Options): Promise<Resources> {
   const cache = options.cache && (await openCache(options.cache, runtime));
   // On a network or FUSE volume, any file call can block, and the gateway must answer its liveness probe meanwhile.
   const isDirect = nodeDirectory !== undefined && volumeOf(nodeDirectory).kind === "local";
-  const key = nodeKey && new SealingKey(nodeKey);
-  const localFiles = isDirect ? (disk: string) => localChunkFiles(nodeDirectory, disk, runtime.log, key) : undefined;
+  const local = { key: nodeKey && new SealingKey(nodeKey), noZeroCopy: options.noZeroCopy || tls !== undefined };
+  const localFiles = isDirect ? (disk: string) => localChunkFiles(nodeDirectory, disk, runtime, local) : undefined;
   const groupId = siblings?.cacheGroupId ?? runtime.random.hex(32);
   const cacheGroup = new CacheGroup(groupId, runtime.timers, siblings && (() => siblings.dropCaches()));
   const connecting = connect({

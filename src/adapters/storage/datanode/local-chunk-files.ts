@@ -13,7 +13,8 @@ import { existsSync, unlink } from "node:fs";
 import { join } from "node:path";
 import type { ChunkId } from "../../../core/base/ids.ts";
 import { BoundedCache } from "../../../core/base/memory/bounded-cache.ts";
-import type { LocalChunkFiles, Log, StagedFile } from "../../../core/ports.ts";
+import { MIB } from "../../../core/limits.ts";
+import type { LocalChunkFiles, Runtime, StagedFile } from "../../../core/ports.ts";
 import { CachedReader } from "../files/cached-read.ts";
 import { readFileRange } from "../files/direct-read.ts";
 import { systemCode } from "../files/file-failure.ts";
@@ -27,24 +28,40 @@ import { ChunkOrder, runnablePerCore } from "./chunk-order.ts";
 /** All requests share the reader, so that it loads the C library only once. A process uses only one data directory. */
 const cached = new CachedReader();
 const PROBE = new Uint8Array(1);
-/** The chunks that were recently read past the page cache. */
-const readOnce = new BoundedCache<ChunkId, null>(16_384);
+/** How long the recent reads of each chunk past the page cache have taken together. 0: the first has not ended. */
+const directReadMs = new BoundedCache<ChunkId, number>(16_384);
+/** The CPU time for filling the page cache, if the memory is fresh to a virtual machine. */
+const FILL_MS_PER_BYTE = 2.5 / MIB;
 const readOrder = new ChunkOrder(undefined, runnablePerCore);
 /** Writes keep their order under any load, because it decides where the chunks lie. */
 const writeOrder = new ChunkOrder();
 
 /**
  * Filling the page cache costs several times as much CPU time as the read, and most downloads and checks of backups are not
- * repeated. So only the second read of a chunk goes through the cache.
+ * repeated. So only the second read of a chunk goes through the cache. If its bytes are copied anyway, the cache saves only the
+ * wait for the disk, and is filled once those waits have taken as long as that will. A spinning disk needs one read for that.
  */
-function isFirstRead(chunk: ChunkId): boolean {
-  if (readOnce.get(chunk) !== undefined) return false;
-  readOnce.set(chunk, null);
-  return true;
+function bypassesCache(chunk: ChunkId, sizeBytes: number, isCopied: boolean): boolean {
+  const tookMs = directReadMs.get(chunk);
+  if (tookMs === undefined) directReadMs.set(chunk, 0);
+  return tookMs === undefined || (isCopied && tookMs > 0 && tookMs < FILL_MS_PER_BYTE * sizeBytes);
+}
+
+export interface LocalOptions {
+  /** The key of an encrypted directory. */
+  readonly key?: SealingKey | undefined;
+  /** Downloads cannot be sent from the page cache, as with TLS. */
+  readonly noZeroCopy?: boolean | undefined;
 }
 
 /** Undefined unless `dataDir` belongs to the DataNode with this disk ID, and `key` is its key if it is encrypted. */
-export function localChunkFiles(dataDir: string, diskId: string, log: Log, key?: SealingKey): LocalChunkFiles | undefined {
+export function localChunkFiles(
+  dataDir: string,
+  diskId: string,
+  { log, clock }: Pick<Runtime, "log" | "clock">,
+  { key, noZeroCopy = false }: LocalOptions = {},
+): LocalChunkFiles | undefined {
+  const isCopied = noZeroCopy || key !== undefined;
   const staging = stagingDirectory(dataDir, diskId, key);
   if (!existsSync(staging)) return undefined;
   /** The caller falls back to HTTP. If the disk is at fault, the DataNode then meets the same error, and reports it. */
@@ -58,13 +75,15 @@ export function localChunkFiles(dataDir: string, diskId: string, log: Log, key?:
       writeOrder.run(chunk, bytes.length, () => stage(staging, bytes, key?.sealing(sealedNameOf(chunk))), signal).catch(failed),
     read: async (chunk, target, start = 0, isUncached = false, signal) => {
       const path = chunkPath(dataDir, chunk);
-      const isDirect = isUncached && cached.isSupported && isFirstRead(chunk);
-      if (isUncached && cached.isSupported && !isDirect) await loadInHugePages(path, target.length);
+      const isDirect = isUncached && cached.isSupported && bypassesCache(chunk, target.length, isCopied);
+      if (isUncached && cached.isSupported && !isDirect && !isCopied) await loadInHugePages(path, target.length);
       const read = async (): Promise<boolean> => {
+        const beganMs = clock.monotonicMs();
         if (!(await readFileRange(path, start, target, isDirect))) return false;
+        if (isDirect) directReadMs.set(chunk, (directReadMs.get(chunk) ?? 0) + clock.monotonicMs() - beganMs);
         if (key === undefined) return true;
         const end = new Uint8Array(SEAL_BYTES);
-        return (await readFileRange(path, target.length, end)) && key.openInPlace(sealedNameOf(chunk), target, end);
+        return (await readFileRange(path, target.length, end, false, true)) && key.openInPlace(sealedNameOf(chunk), target, end);
       };
       return (await (isDirect ? readOrder.run(chunk, target.length, read, signal) : read()).catch(failed)) ?? false;
     },

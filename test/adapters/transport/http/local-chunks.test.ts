@@ -50,7 +50,7 @@ async function started(change: (real: LocalChunkFiles) => Partial<LocalChunkFile
   };
   const server = startHttpServer(runtime, { host: "127.0.0.1", port: 0, bulk, metrics: () => "" });
   const find = (): LocalChunkFiles | undefined => {
-    const real = localChunkFiles(directory, DISK, runtime.log, key);
+    const real = localChunkFiles(directory, DISK, runtime, { key });
     if (real === undefined) return undefined;
     const { read, ...others } = { ...real, ...change(real) };
     const noted = async (chunk: string, target: Uint8Array, start?: number, isUncached?: boolean) => {
@@ -134,6 +134,23 @@ test.if(canTell)("only the second read of a chunk fills the page cache (needs RW
     return (process.resourceUsage().fsRead - fsRead) * 512 > bytes.length / 2;
   };
   expect([await readsDisk(), await readsDisk(), await readsDisk()]).toEqual([true, true, false]);
+});
+
+test.if(canTell)("a chunk that is copied anyway fills the page cache sooner on a slow disk (needs RWF_NOWAIT)", async () => {
+  using node = await started();
+  const bytes = randomBytes(2 ** 22);
+  const diskReadsOf = async (chunk: string, readMs: number): Promise<number> => {
+    let nowMs = 0;
+    const clock = { ...runtime.clock, monotonicMs: () => (nowMs += readMs) };
+    const files = localChunkFiles(node.directory, DISK, { log: runtime.log, clock }, { noZeroCopy: true });
+    writeFileSync(chunkPath(node.directory, chunk), bytes, { flush: true });
+    evictFromCache(join(chunkPath(node.directory, chunk), ".."));
+    const [{ fsRead }, target] = [process.resourceUsage(), new Uint8Array(bytes.length)];
+    for (let read = 0; read < 8; read++) await files.read(chunk, target, 0, true);
+    expect(bytes.equals(target)).toBe(true);
+    return Math.round(((process.resourceUsage().fsRead - fsRead) * 512) / bytes.length);
+  };
+  expect([await diskReadsOf(idOf(20), 30), await diskReadsOf(idOf(21), 3)]).toEqual([2, 5]);
 });
 
 test.each(["STORAGE_FULL", "ACCESS_DENIED"] as const)("%s holds, and nothing is staged until the next receipt", async (code) => {
@@ -220,9 +237,9 @@ const [KEY, OTHER_KEY] = [7, 8].map((byte) => new SealingKey(Buffer.alloc(KEY_BY
 test("files are never used with another key than the DataNode's, or with another disk ID", async () => {
   using node = await started(undefined, KEY);
   using plain = await started();
-  for (const key of [undefined, OTHER_KEY]) expect(localChunkFiles(node.directory, DISK, runtime.log, key)).toBeUndefined();
-  expect(localChunkFiles(plain.directory, DISK, runtime.log, KEY)).toBeUndefined();
-  expect(localChunkFiles(plain.directory, "disk-2", runtime.log)).toBeUndefined();
+  for (const key of [undefined, OTHER_KEY]) expect(localChunkFiles(node.directory, DISK, runtime, { key })).toBeUndefined();
+  expect(localChunkFiles(plain.directory, DISK, runtime, { key: KEY })).toBeUndefined();
+  expect(localChunkFiles(plain.directory, "disk-2", runtime)).toBeUndefined();
 });
 
 test("with the key, whole chunks go through encrypted files, and the DataNode reads the ranges", async () => {
