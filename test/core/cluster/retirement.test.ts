@@ -1,6 +1,7 @@
 /** When a machine may be retired, which accounts are its own, and when it knows that it has left. */
 import { expect, test } from "bun:test";
 import { formatSecretsLeft, keepsAccountsOf, revokeMachine } from "../../../src/cli/machines/departure.ts";
+import { withStorage } from "../../../src/core/cluster/capacity/storage-plan.ts";
 import { accountsOf } from "../../../src/core/cluster/membership/machines.ts";
 import { planRetirement } from "../../../src/core/cluster/membership/retirement.ts";
 import { Standing } from "../../../src/core/wire/generated/messages.ts";
@@ -38,6 +39,11 @@ test("a machine is retired only if the cluster can do without all its servers", 
   expect(() => planRetirement(mapOf("abcd"), "a", false)).toThrow("the only SuperNode");
   expect(() => planRetirement(mapOf("abcd"), "d", true)).toThrow("dn-4 is running");
   expect(() => planRetirement(mapOf("abcd"), "e", false)).toThrow("its machines are a, b, c and d");
+});
+
+test("a retirement that the erasure code rules out counts the DataNodes without all disks of the machine", () => {
+  const map = withStorage(mapOf("aabbcc"), { k: 4, m: 2 });
+  expect(() => planRetirement(map, "c", false)).toThrow("4+2 needs 6 DataNodes, and there are only 4");
 });
 
 test("the advice to wipe a replaced disk does not include the machine's other disks", () => {
