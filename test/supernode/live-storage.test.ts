@@ -2,7 +2,7 @@
 
 import { beforeAll, describe, expect, spyOn, test } from "bun:test";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
-import { LOW_SPACE_BYTES } from "../../src/core/limits.ts";
+import { FREE_BYTES_MIN, LOW_SPACE_BYTES } from "../../src/core/limits.ts";
 import { LeaveStep } from "../../src/core/wire/generated/messages.ts";
 import { NodeMetrics } from "../../src/datanode/node-metrics.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
@@ -131,6 +131,24 @@ describe("the code of a running cluster", () => {
     free.mockRestore();
     cluster.runtime.advance(1_000);
     expect((await cluster.until(client.setStorage({ k: 0, m: 0 }))).after.space).toBe(3);
+  });
+
+  test("does not become one that takes more space than the disks have, but may return to the code of the files", async () => {
+    const { cluster, client } = await codedCluster(6);
+    const set = (k: number) => cluster.until(client.setStorage({ k, m: 2 }));
+    const spies = cluster.members.map(({ files }) => spyOn(files, "freeBytes"));
+    const leaveFree = (bytes: number) => {
+      for (const spy of spies) spy.mockReturnValue(FREE_BYTES_MIN + bytes);
+      cluster.runtime.advance(1_000);
+    };
+    leaveFree(0);
+    await expect(set(2)).rejects.toThrow("no room for 2+2: the files need at least 20.0 KiB more, and the disks can take 0 B");
+    expect(cluster.map.storage?.k).toBe(4);
+    expect((await set(4)).after.k).toBe(4);
+    leaveFree(BYTES.length);
+    expect((await set(2)).after.k).toBe(2);
+    leaveFree(0);
+    expect((await set(4)).after.k).toBe(4);
   });
 
   test("does not go back to copies that would exceed the capacity of a DataNode", async () => {
