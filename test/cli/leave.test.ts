@@ -72,6 +72,12 @@ test("a replacement does not wait for shards that a full disk cannot take, and n
   );
 });
 
+test("shards that have no DataNode left are reported with a way out that needs no new disk", () => {
+  const { status } = observationsOf({ nodes: 3 });
+  const storage = { ...REPORTED, spares: [10], waitingPlaces: 2048 };
+  expect(formatLacking({ ...status, storage })).toContain("until another DataNode joins, or `qdfs storage set auto` chooses");
+});
+
 test("a replacement whose copies are complete does not wait for a share that has no room", async () => {
   const moving = { ...observationsOf({ nodes: 3 }).status, quorums: [{ n: 3 }], rebalance: { waitsFor: [] } };
   const stuck = { ...moving, raised: [{ node: 3, alarm: { kind: "repair-waits" } }] };

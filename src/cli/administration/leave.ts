@@ -118,7 +118,8 @@ function formatShardsLacking(status: StatusReply): readonly string[] {
   const { unreadable, waitingPlaces } = storage;
   const thin = thinStripes(storage);
   const full = fullHolders(status);
-  const otherwise = waitingPlaces > 0 ? "another DataNode joins" : "all DataNodes are up";
+  const otherwise =
+    waitingPlaces > 0 ? "another DataNode joins, or `qdfs storage set auto` chooses a layout that fits" : "all DataNodes are up";
   // The command does not wait for a full disk, so some of these chunks may only be waiting for their turn.
   const lack =
     full.length > 0
