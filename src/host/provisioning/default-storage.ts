@@ -6,6 +6,7 @@ import { whyCodeDoesNotFit } from "../../core/cluster/capacity/domains.ts";
 import type { Code } from "../../core/cluster/capacity/storage.ts";
 import { withStorage } from "../../core/cluster/capacity/storage-plan.ts";
 import { fitWeights, weightOfSize } from "../../core/cluster/capacity/weights.ts";
+import { firstAssignment } from "../../core/cluster/map/placement.ts";
 import { placeable } from "../../core/cluster/map/standing.ts";
 import { layoutOf } from "../../core/views/layout-figures.ts";
 import { type ClusterMap, NodeState, type StatusReply } from "../../core/wire/generated/messages.ts";
@@ -29,8 +30,10 @@ export function defaultStorage(map: ClusterMap, { nodes }: Pick<StatusReply, "no
   const silent = placeable(map).flatMap(({ number }) => (sizes.has(number) ? [] : [nodeName(number)]));
   if (silent.length > 0)
     throw new QdfsError("CLUSTER_WAITING", `the choice of an erasure code needs a report from ${andList(silent)}`);
+  // The choice outlasts a rebuild, during which the partitions still name a lost disk.
+  const settled = { ...map, partitions: firstAssignment(placeable(map), map.policy, map.partitions.length) };
   const usableBytesWith = (code: Code): number => {
-    const planned = withStorage(map, code);
+    const planned = withStorage(settled, code);
     const layout = layoutOf(map.weightsBySize ? fitWeights(planned, sizes) : planned, { nodes: heard });
     return layout !== undefined && (code === COPIES || layout.failuresWithoutLoss >= PARITY) ? layout.protectedBytes : 0;
   };

@@ -1,13 +1,15 @@
 /** The usable space and the tolerated failures that a first start and `qdfs storage` print. */
 import { expect, test } from "bun:test";
+import { withHolders } from "../../../src/core/cluster/capacity/holders.ts";
 import { formatCode } from "../../../src/core/cluster/capacity/storage.ts";
 import { withStorage } from "../../../src/core/cluster/capacity/storage-plan.ts";
 import { firstAssignment } from "../../../src/core/cluster/map/placement.ts";
+import { withStanding } from "../../../src/core/cluster/membership/leave.ts";
 import { parseQuorumSpec } from "../../../src/core/cluster/quorum/quorum-spec.ts";
 import { FREE_BYTES_MIN } from "../../../src/core/limits.ts";
 import { formatLayout } from "../../../src/core/views/layout.ts";
 import { layoutOf } from "../../../src/core/views/layout-figures.ts";
-import { NodeState } from "../../../src/core/wire/generated/messages.ts";
+import { NodeState, Standing } from "../../../src/core/wire/generated/messages.ts";
 import { defaultStorage } from "../../../src/host/provisioning/default-storage.ts";
 import { mapOf, nodeOf, POLICY } from "./maps.ts";
 
@@ -167,4 +169,9 @@ test("one processor without AVX rules out a code, as a default and as advice", (
 test("the choice waits for a DataNode that is down, unless no code could fit", () => {
   expect(() => defaultStorage(...cluster("abcd", { state: NodeState.DOWN }))).toThrow("needs a report from dn-1");
   expect(formatCode(defaultStorage(...cluster("abc", { state: NodeState.DOWN })))).toBe("copies");
+});
+
+test("the choice is the same while the copies of a replaced disk are still being rebuilt", () => {
+  const [map, status] = cluster("abcdefg", { code: { k: 4, m: 2 }, state: NodeState.DOWN });
+  expect(formatCode(defaultStorage(withHolders(withStanding(map, 1, Standing.DEAD), map), status))).toBe("4+2");
 });
