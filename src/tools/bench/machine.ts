@@ -90,6 +90,11 @@ export function processorMs(pids: readonly number[]): number {
   return pids.reduce((sum, pid) => sum + usedMsOf(`/proc/${pid}`), 0);
 }
 
+/** The CPU time of this process's children that have ended, with their own children. */
+export function endedChildrenMs(): number {
+  return usedMsOf("/proc/self", 13);
+}
+
 /** The CPU time that each thread of the processes has used. */
 export function threadTimes(pids: readonly number[]): readonly { pid: number; thread: string; usedMs: number }[] {
   return pids.flatMap((pid) =>
@@ -103,11 +108,12 @@ export function threadTimes(pids: readonly number[]): readonly { pid: number; th
   );
 }
 
-function usedMsOf(directory: string): number {
+/** `at` is the index of the user time, counted from the field after the name. The kernel time follows it. */
+function usedMsOf(directory: string, at = 11): number {
   const fields = readFileSync(`${directory}/stat`, "utf8")
     .replace(/^.*\) /s, "")
     .split(" ");
-  return TICK_MS * (Number(fields[11]) + Number(fields[12]));
+  return TICK_MS * (Number(fields[at]) + Number(fields[at + 1]));
 }
 
 /** Disk usage of a directory in allocated bytes. `du` complains about files that vanish meanwhile, but counts the rest. */

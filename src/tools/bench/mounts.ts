@@ -80,10 +80,10 @@ export async function measureMounts(
   };
   for (let round = 1; round <= settings.rounds; round += 1) {
     say(`mounts, round ${round}`);
-    for (const point of Object.values(points)) await shell(`mkdir ${round}`, point);
+    for (const { point } of Object.values(points)) await shell(`mkdir ${round}`, point);
     for (const [name, workload] of Object.entries(WORKLOADS)) {
       for (const runner of round % 2 === 1 ? (["qdfs", "seaweedfs"] as const) : (["seaweedfs", "qdfs"] as const)) {
-        const cwd = join(points[runner], String(round));
+        const cwd = join(points[runner].point, String(round));
         if ("before" in workload) await shell(workload.before, cwd);
         await time(runner, name, workload.run, cwd, round);
       }
@@ -94,24 +94,23 @@ export async function measureMounts(
   return { settings, seconds: { qdfs: medians("qdfs"), seaweedfs: medians("seaweedfs"), command: medians("command") } };
 }
 
-/** Returns the mount point. */
-async function mountWith(
+export async function mountWith(
   setup: Setup,
   argsOf: (point: string) => readonly string[],
   env: Readonly<Record<string, string>> = {},
-): Promise<string> {
+): Promise<{ readonly point: string; readonly pid: number }> {
   const point = join(setup.dataDir, "point");
   mkdirSync(point);
-  new Daemon(setup, "mount", argsOf(point), env);
+  const { pid } = new Daemon(setup, "mount", argsOf(point), env);
   setup.cleanup.defer(() => void Bun.spawnSync(["fusermount3", "-uz", point]));
   await eventually(async () => {
     if (statSync(point).dev === statSync(setup.dataDir).dev) throw new Error(`nothing is mounted: see ${setup.logDir}`);
   });
-  return point;
+  return { point, pid };
 }
 
 /** Files of 0.1 to 8 KB in ten directories, of which the first is a repository. */
-async function makeInputs(directory: string, { files, largeBytes }: MountSettings): Promise<void> {
+export async function makeInputs(directory: string, { files, largeBytes }: Omit<MountSettings, "rounds">): Promise<void> {
   for (let index = 0; index < files; index += 1) {
     const path = join(
       directory,

@@ -21,6 +21,13 @@ export const MC: Program = {
   versionPattern: /(RELEASE\.[\d-]+)/,
 };
 
+export const RCLONE: Program = {
+  name: "rclone",
+  condaPackage: "rclone",
+  versionArgs: ["version"],
+  versionPattern: /rclone v(\S+)/,
+};
+
 /** Installs it if it is missing. Rejects if that fails. */
 export async function executableOf(program: Program, say: (text: string) => void): Promise<string> {
   const { name, condaPackage } = program;

@@ -1,7 +1,10 @@
 /** Any S3 service, through the client of `qdfs bench --s3 --unsigned-payload`. */
+import { createHash } from "node:crypto";
+import { dirname } from "node:path";
 import { sign } from "aws4";
 import { realRuntime } from "../../adapters/runtime/runtime.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
+import { Connection } from "../../frontends/s3-client/connection.ts";
 import { S3Target } from "../../verify/bench/s3-target.ts";
 import { failureOfResponse, RemoteService } from "../../verify/s3/remote-service.ts";
 import type { S3Request, S3Response } from "../../verify/s3/service.ts";
@@ -19,11 +22,30 @@ export const FIRST_KEY = "first";
 const PARTS_IN_FLIGHT = 10;
 const REQUEST_MS = 60_000;
 
+export const WEBHOOK_RULE: string =
+  "<NotificationConfiguration><QueueConfiguration><Queue>arn:minio:sqs::APP:webhook</Queue>" +
+  "<Event>s3:ObjectCreated:*</Event></QueueConfiguration></NotificationConfiguration>";
+
+/** Defines the target of WEBHOOK_RULE in both stores. */
+export function webhookVariables(url: string): Readonly<Record<string, string>> {
+  return { MINIO_NOTIFY_WEBHOOK_ENABLE_APP: "on", MINIO_NOTIFY_WEBHOOK_ENDPOINT_APP: url };
+}
+
+export function tlsFlags(caBundle: string | undefined): readonly string[] {
+  return caBundle === undefined ? [] : ["--certs-dir", dirname(caBundle)];
+}
+
+/** A body that is a string gets a Content-MD5. */
+type Contents = Pick<S3Request, "headers" | "onDiscarded"> & { readonly body?: string | Uint8Array };
+type Answer = Pick<S3Response, "headers"> & { readonly text: string };
+
 export interface S3Client extends Required<Client> {
   /** The `HOST:PORT` of the first endpoint, for other S3 clients. */
   readonly address: string;
   putInParts(key: string, content: Uint8Array, partBytes: number): Promise<void>;
   remove(key: string): Promise<unknown>;
+  /** Sends any request to the first endpoint, and rejects if it fails. `path` is encoded, and includes the query. */
+  send(method: string, path: string, contents?: Contents): Promise<Answer>;
   /** Resolves with the number of keys in one page of a listing, and with the token for the next page. */
   listPage(query: Readonly<Record<string, string>>): Promise<{ readonly count: number; readonly next: string | undefined }>;
 }
@@ -34,11 +56,23 @@ export function s3ClientOf(addresses: readonly string[], bucket: string = BUCKET
   const runtime = realRuntime("quiet");
   const service = new RemoteService({ ...ACCESS, endpoints, caBundle, bucket, prefix: PREFIX, runtime, timeoutMs: REQUEST_MS });
   const target = new S3Target(service, { unsignedPayload: true });
+  const connection = new Connection({ ...ACCESS, endpoint: endpointOf(addresses[0] ?? "", caBundle), caBundle, runtime });
+  const send: S3Client["send"] = async (method, path, { body, ...rest } = {}) => {
+    const isText = typeof body === "string";
+    const headers = { ...rest.headers, ...(isText && { "content-md5": createHash("md5").update(body).digest("base64") }) };
+    const request = { ...rest, method, path, headers, body: isText ? Buffer.from(body) : body, unsignedPayload: true };
+    const response = await connection.exchange(request, REQUEST_MS);
+    // The completion of an upload and DeleteObjects report failures after their status. The content of a range is no text.
+    const text = response.status === 206 ? "" : response.body.toString();
+    if (response.status >= 300 || text.includes("<Error")) throw failureOfResponse(response, `${method} ${path}`);
+    return { headers: response.headers, text };
+  };
   return {
+    send,
     address: addresses[0] ?? "",
     releasesContents: target.releasesContents,
     put: (key, content) => target.put(PREFIX + key, content),
-    putInParts: (key, content, partBytes) => putInParts(service, PREFIX + key, content, partBytes),
+    putInParts: (key, content, partBytes) => putInParts(send, `/${bucket}/${PREFIX}${key}`, content, partBytes),
     remove: (key) => target.remove(PREFIX + key),
     get: (key) => target.get(PREFIX + key),
     download: (key) => target.download(PREFIX + key),
@@ -56,23 +90,16 @@ function endpointOf(address: string, caBundle: string | undefined): URL {
   return new URL(`${caBundle === undefined ? "http" : "https"}://${address}`);
 }
 
-async function putInParts(service: RemoteService, key: string, content: Uint8Array, partBytes: number): Promise<void> {
-  const send = async (request: Omit<S3Request, "key">): Promise<S3Response> => {
-    const response = await service.send(0, { ...request, key, unsignedPayload: true });
-    // The completion of an upload can fail after its status has been sent.
-    if (response.status !== 200 || response.body.includes("<Error")) throw failureOfResponse(response, key);
-    return response;
-  };
-  const created = await send({ method: "POST", query: { uploads: "" } });
-  const uploadId = /<UploadId>([^<]+)/.exec(created.body.toString())?.[1] ?? "";
+async function putInParts(send: S3Client["send"], path: string, content: Uint8Array, partBytes: number): Promise<void> {
+  const uploadId = /<UploadId>([^<]+)/.exec((await send("POST", `${path}?uploads=`)).text)?.[1];
   const parts = Array<string>(Math.ceil(content.length / partBytes));
   await forEachConcurrently(parts.keys(), PARTS_IN_FLIGHT, async (index) => {
-    const [partNumber, body] = [String(index + 1), content.subarray(index * partBytes, (index + 1) * partBytes)];
-    const { headers } = await send({ method: "PUT", query: { partNumber, uploadId }, body });
-    parts[index] = `<Part><PartNumber>${partNumber}</PartNumber><ETag>${headers.etag}</ETag></Part>`;
+    const body = content.subarray(index * partBytes, (index + 1) * partBytes);
+    const { headers } = await send("PUT", `${path}?partNumber=${index + 1}&uploadId=${uploadId}`, { body });
+    parts[index] = `<Part><PartNumber>${index + 1}</PartNumber><ETag>${headers.etag}</ETag></Part>`;
   });
-  const body = Buffer.from(`<CompleteMultipartUpload>${parts.join("")}</CompleteMultipartUpload>`);
-  await send({ method: "POST", query: { uploadId }, body });
+  const body = `<CompleteMultipartUpload>${parts.join("")}</CompleteMultipartUpload>`;
+  await send("POST", `${path}?uploadId=${uploadId}`, { body });
 }
 
 /** Resolves when the service at `HOST:PORT` has created the bucket and accepted an object. */

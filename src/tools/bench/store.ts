@@ -40,6 +40,12 @@ export interface Setup {
   readonly cleanup: AsyncDisposableStack;
 }
 
+export interface ServerOptions {
+  readonly variables?: Readonly<Record<string, string>>;
+  /** The result of `makeCertificate`, for HTTPS. */
+  readonly caBundle?: string;
+}
+
 export interface Cluster<Through extends Client = Client> {
   readonly client: Through;
   /** The `HOST:PORT` of further S3 endpoints, besides that of the client. */

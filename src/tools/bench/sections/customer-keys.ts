@@ -1,5 +1,4 @@
 import { createHash, randomBytes } from "node:crypto";
-import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { realRuntime } from "../../../adapters/runtime/runtime.ts";
 import { sumBy } from "../../../core/base/arithmetic.ts";
@@ -26,10 +25,8 @@ export const customerKeys: Section<"rounds"> = {
   page: "docs/guides/customer-keys.md",
   async measure({ setupOf, cleanup }, { rounds }) {
     const setup = setupOf("customer-keys", BINARY, cleanup);
-    const certificates = join(setup.logDir, "certificates");
-    mkdirSync(certificates, { recursive: true });
-    const caBundle = makeCertificate(certificates, ["127.0.0.1"]);
-    const { client, pids } = await startOneServer(setup, ["--certs-dir", certificates], 0, caBundle);
+    const caBundle = makeCertificate(join(setup.logDir, "certificates"), ["127.0.0.1"]);
+    const { client, pids } = await startOneServer(setup, [], 0, { caBundle });
     const endpoints = [new URL(`https://${client.address}`)];
     const runtime = realRuntime("quiet");
     const service = new RemoteService({
@@ -68,7 +65,7 @@ export const customerKeys: Section<"rounds"> = {
   },
 };
 
-function keyHeaders(): Record<string, string> {
+export function keyHeaders(): Record<string, string> {
   const key = randomBytes(32);
   const md5 = createHash("md5").update(key).digest("base64");
   return { [CUSTOMER_ALGORITHM]: "AES256", [CUSTOMER_KEY]: key.toString("base64"), [`${CUSTOMER_KEY}-md5`]: md5 };

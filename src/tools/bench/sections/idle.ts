@@ -8,7 +8,7 @@ import { Figures } from "../figures.ts";
 import { putObjects } from "../load.ts";
 import { processorMs, withDescendants } from "../machine.ts";
 import { executableOf } from "../programs.ts";
-import { openS3, type S3Client, signedUrl } from "../s3-client.ts";
+import { openS3, type S3Client, signedUrl, WEBHOOK_RULE, webhookVariables } from "../s3-client.ts";
 import { type Section, say } from "../section.ts";
 import type { Cluster, Setup } from "../store.ts";
 import { MINIO, MINIO_VARIABLES, startMinio } from "../stores/minio.ts";
@@ -18,9 +18,6 @@ const DISK_COUNTS = [1, 4, 12];
 /** Each load runs for this many turns before it is measured, and as many while it is. */
 const TURNS = 6;
 const TURN_MS = 10_000;
-const RULE =
-  "<NotificationConfiguration><QueueConfiguration><Queue>arn:minio:sqs::APP:webhook</Queue>" +
-  "<Event>s3:ObjectCreated:*</Event></QueueConfiguration></NotificationConfiguration>";
 
 interface Server extends Cluster<S3Client> {
   readonly name: string;
@@ -54,7 +51,7 @@ export const idle: Section = {
   async measure({ setupOf, cleanup }, { quick }) {
     const receiver = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => new Response() });
     cleanup.defer(() => receiver.stop(true));
-    const webhook = { MINIO_NOTIFY_WEBHOOK_ENABLE_APP: "on", MINIO_NOTIFY_WEBHOOK_ENDPOINT_APP: receiver.url.href };
+    const webhook = webhookVariables(receiver.url.href);
     const [figures, minio] = [new Figures(), await executableOf(MINIO, say)];
     const servers: Server[] = [];
     for (const load of LOADS) {
@@ -68,7 +65,7 @@ export const idle: Section = {
     }
     for (const { client, load } of servers) {
       await putObjects(client, { directory: "small", files: 300 }, 4 * KIB);
-      if (load.hasWebhook) await send(signedUrl(client.address, "PUT", "?notification"), { method: "PUT", body: RULE });
+      if (load.hasWebhook) await send(signedUrl(client.address, "PUT", "?notification"), { method: "PUT", body: WEBHOOK_RULE });
     }
     // Idle servers hardly disturb each other, so all are measured at the same time.
     say("all servers have their objects");

@@ -5,6 +5,7 @@ import { container } from "./container.ts";
 import { customerKeys } from "./customer-keys.ts";
 import { hdd, ssd } from "./disks.ts";
 import { failover } from "./failover.ts";
+import { clients, encrypted, expiry, metadata, parts, tls } from "./features.ts";
 import { grpc } from "./grpc.ts";
 import { idle } from "./idle.ts";
 import { jobs } from "./jobs.ts";
@@ -25,6 +26,12 @@ export const SECTIONS: ReadonlyMap<string, Section> = new Map<string, Section>(
     ssd,
     cluster,
     jobs,
+    encrypted,
+    tls,
+    parts,
+    metadata,
+    expiry,
+    clients,
     stores,
     grpc,
     layouts,

@@ -7,7 +7,7 @@ import { runCommand } from "../../run-command.ts";
 import { measureTime } from "../../show.ts";
 import { Figures, inTurns } from "../figures.ts";
 import { flushFileSystem } from "../machine.ts";
-import { executableOf, MC, RESTIC } from "../programs.ts";
+import { executableOf, MC, RCLONE, RESTIC } from "../programs.ts";
 import { ACCESS } from "../s3-client.ts";
 import { type Section, say } from "../section.ts";
 import type { Program } from "../store.ts";
@@ -17,7 +17,7 @@ import { startBoth } from "../stores/single-servers.ts";
 const CLIENTS: readonly Program[] = [
   { name: "aws", condaPackage: "awscli", versionArgs: ["--version"], versionPattern: /aws-cli\/(\S+)/ },
   MC,
-  { name: "rclone", condaPackage: "rclone", versionArgs: ["version"], versionPattern: /rclone v(\S+)/ },
+  RCLONE,
   RESTIC,
 ];
 const JOB_MS = 30 * 60_000;
@@ -79,7 +79,7 @@ async function prepareHome(home: string, files: number, largeBytes: number): Pro
 }
 
 /** The clients get no settings of the user, so they can only reach this server. Each round has its own buckets. */
-function variablesOf(home: string, address: string, round: number): Readonly<Record<string, string>> {
+export function variablesOf(home: string, address: string, round: number): Readonly<Record<string, string>> {
   const { accessKey, secretKey, region } = ACCESS;
   const endpoint = `http://${address}`;
   return {
@@ -103,7 +103,7 @@ function variablesOf(home: string, address: string, round: number): Readonly<Rec
   };
 }
 
-async function shell(script: string, env: Readonly<Record<string, string>>): Promise<void> {
+export async function shell(script: string, env: Readonly<Record<string, string>>): Promise<void> {
   const { exit, stderr } = await runCommand("sh", ["-ec", `cd; exec > /dev/null; ${script}`], { env, timeoutMs: JOB_MS });
   if (exit !== 0) throw new Error(`\`${script}\` has failed: ${stderr.slice(-600)}`);
 }

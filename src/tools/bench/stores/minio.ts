@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { Daemon, freeAddress } from "../daemon.ts";
-import { openS3, ROOT_KEY, type S3Client } from "../s3-client.ts";
+import { openS3, ROOT_KEY, type S3Client, tlsFlags } from "../s3-client.ts";
 import type { Cluster, Program, RestartableStore, Setup, Store } from "../store.ts";
 
 export const MINIO: Program = {
@@ -35,9 +35,10 @@ export async function startMinio(
   setup: Setup,
   driveCount = 4,
   variables = MINIO_VARIABLES,
+  caBundle?: string,
 ): Promise<Cluster<S3Client> & RestartableStore> {
   const address = await freeAddress();
   const drives = Array.from({ length: driveCount }, (_, index) => join(setup.dataDir, `drive-${index + 1}`));
-  const server = new Daemon(setup, "server", ["server", "--address", address, ...drives], variables);
-  return { client: await openS3(address), pids: () => [server.pid], crashAndStart: () => server.restart() };
+  const server = new Daemon(setup, "server", ["server", "--address", address, ...tlsFlags(caBundle), ...drives], variables);
+  return { client: await openS3(address, caBundle), pids: () => [server.pid], crashAndStart: () => server.restart() };
 }

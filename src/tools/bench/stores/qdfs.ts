@@ -3,8 +3,8 @@ import { freePort } from "../../free-port.ts";
 import { LocalCluster } from "../../local-cluster.ts";
 import { Daemon, freeAddress } from "../daemon.ts";
 import { withDescendants } from "../machine.ts";
-import { ACCESS, openS3, ROOT_KEY, type S3Client } from "../s3-client.ts";
-import type { Cluster, RestartableStore, Setup, StorageNode, Store } from "../store.ts";
+import { ACCESS, openS3, ROOT_KEY, type S3Client, tlsFlags } from "../s3-client.ts";
+import type { Cluster, RestartableStore, ServerOptions, Setup, StorageNode, Store } from "../store.ts";
 
 export const qdfsThroughS3: Store<S3Client> = {
   name: "qdfs",
@@ -51,11 +51,11 @@ export async function startOneServer(
   setup: Setup,
   flags: readonly string[],
   port = 0,
-  caBundle?: string,
+  { variables, caBundle }: ServerOptions = {},
 ): Promise<Cluster<S3Client> & RestartableStore> {
   const [address, page] = [await freeAddress(), await freeAddress()];
   const args = ["server", "data", "--address", address, "--console-address", page, "--port", String(port), ...flags];
-  const server = new Daemon(setup, "server", args, ROOT_KEY);
+  const server = new Daemon(setup, "server", [...args, ...tlsFlags(caBundle)], { ...ROOT_KEY, ...variables });
   return {
     client: await openS3(address, caBundle),
     pids: () => withDescendants(server.pid),

@@ -1,5 +1,5 @@
 /** A store on three machines with two directories each. A machine is a set of network, mount and host name namespaces. */
-import { cpSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { assert } from "../../../core/base/errors.ts";
 import { parseAddress } from "../../../core/base/units.ts";
@@ -74,6 +74,7 @@ export async function startMachines(network: NamespaceNetwork, setup: Setup, sto
 
 /** Writes a self-signed certificate in the layout of `--certs-dir`, and returns its file. */
 export function makeCertificate(directory: string, ips: readonly string[]): string {
+  mkdirSync(directory, { recursive: true });
   const file = join(directory, "public.crt");
   const key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", join(directory, "private.key")];
   const names = ["-subj", "/CN=bench", "-addext", `subjectAltName=${ips.map((ip) => `IP:${ip}`).join(",")}`];
