@@ -1,6 +1,6 @@
 /** Mistakes in the cluster time. */
 
-import type { PlantedBug, UnitTestBug } from "./planted-bug.ts";
+import { disabledGuards, type PlantedBug, type UnitTestBug } from "./planted-bug.ts";
 
 export const CLOCK_BUGS: readonly PlantedBug[] = [
   {
@@ -104,6 +104,9 @@ export const CLOCK_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     ],
     test: "test/datanode/clocks.test.ts",
   },
+  ...disabledGuards("src/datanode/garbage/expiry/lifecycle-collector.ts", "test/datanode/garbage/lifecycle-start.test.ts", [
+    ["P59: rules apply before NTP can correct the clock of a boot", "clusterTime.mayAssumeDowntime &&", "false &&", "boots"],
+  ]),
   {
     name: "clock-jump-forgotten",
     wrong: "a restart accepts a jump of the clock that was refused before (P59)",

@@ -17,7 +17,7 @@ import type { UndeliveredChangesParts } from "./auto-purge/undelivered.ts";
 import { ChunkCollector } from "./chunks/chunk-collector.ts";
 import { ChunkRelease } from "./chunks/chunk-release.ts";
 import { StrayCollector, type StrayCollectorParts } from "./chunks/stray-collector.ts";
-import { LifecycleCollector } from "./expiry/lifecycle-collector.ts";
+import { LifecycleCollector, type LifecycleCollectorParts } from "./expiry/lifecycle-collector.ts";
 import { NoTrashCollector } from "./expiry/no-trash-collector.ts";
 import { PurgeService } from "./expiry/purge-service.ts";
 import { TombstoneCollector } from "./expiry/tombstone-collector.ts";
@@ -37,8 +37,10 @@ export class GarbageCollector {
   readonly autoPurge: AutoPurge;
   readonly reclaims: ReclaimService;
 
-  /** `catchUp` fetches the changes that this node has missed. */
-  constructor(parts: StrayCollectorParts & UndeliveredChangesParts, catchUp: () => Promise<void>) {
+  constructor(
+    parts: StrayCollectorParts & UndeliveredChangesParts & Omit<LifecycleCollectorParts, "noTrash">,
+    catchUp: { all(): Promise<void>; onOtherSettings: () => void },
+  ) {
     const onExpired = (path: Path, versions: readonly Version[]): void => {
       this.release.announceExpired(path, versions);
       if (parts.maps.map.policy.autoPurge) this.reclaims.noteDropped(path, versions);
@@ -51,9 +53,10 @@ export class GarbageCollector {
     const releases = cleanupQueue(parts.workers, "chunk-release", BATCH.itemsMax);
     this.release = new ChunkRelease(parts, this.#orphans, releases);
     const purging = { ...parts, orphans: this.#orphans, tombstones: this.#tombstones, release: this.release };
-    this.purges = new PurgeService({ ...purging, releases, catchUp, strays: this.strays });
+    this.purges = new PurgeService({ ...purging, releases, catchUp: () => catchUp.all(), strays: this.strays });
     this.#noTrash = new NoTrashCollector(purging, parts.workers);
     this.#lifecycle = new LifecycleCollector({ ...parts, noTrash: this.#noTrash });
+    catchUp.onOtherSettings = () => this.#lifecycle.noteNewSettings();
     this.#trashIndex = new TrashIndex(parts);
     const reclaiming = {
       ...purging,
@@ -75,7 +78,7 @@ export class GarbageCollector {
     this.#tombstones.worker.start();
     this.#orphans.watch.start();
     this.strays.worker.start();
-    this.#lifecycle.worker.start();
+    this.#lifecycle.start();
     this.#trashIndex.worker.start();
     this.purges.start();
   }

@@ -15,7 +15,7 @@ import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { LineLimit } from "../../core/base/line-limit.ts";
-import { isRegisterName } from "../../core/base/register-name.ts";
+import { isBucket, isRegisterName } from "../../core/base/register-name.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { isReplica, nodeOf, partitionOf } from "../../core/cluster/map/map.ts";
 import { distinctSets } from "../../core/cluster/map/replica-sets.ts";
@@ -62,6 +62,8 @@ export class CatchUp {
   readonly #takenEntering: Path[] = [];
   /** How many entries of the peers' change logs this process has passed, including those about files of other nodes. */
   followedCount = 0;
+  /** Called when a peer's log shows new settings of a bucket, which this node does not store. */
+  onOtherSettings: () => void = () => undefined;
 
   constructor(parts: {
     runtime: Runtime;
@@ -254,6 +256,7 @@ export class CatchUp {
   /** The sequence number before the first file that could not be fetched. Infinity if all were. */
   async #takeAll(peer: NodeNumber, changes: readonly Change[]): Promise<number> {
     if (this.#isEntering) await this.#dropErased(changes);
+    if (changes.some(({ path }) => isBucket(path) && this.#maps.numberOf(path) === undefined)) this.onOtherSettings();
     const missed = changes.filter((change) => this.#missed(change));
     if (missed.some(({ chosen }) => !chosen)) {
       // A value that is being written now will be here, or be known to be chosen, in a moment.

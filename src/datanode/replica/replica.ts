@@ -63,7 +63,7 @@ export class Replica {
   /** Hints that a value is chosen, which arrived before its accept was committed. They are applied again after each commit. */
   #early: Chosen[] = [];
   readonly #trimmer: VersionTrimmer;
-  readonly #watchers = new Set<() => void>();
+  readonly #watchers = new Set<(writes: NodeWrites) => void>();
   readonly #chunkWatchers: ((rows: NodeWrites["chunks"]) => void)[] = [];
   #beforeCommit: (writes: NodeWrites) => (() => void) | undefined = () => undefined;
   #scheduled = false;
@@ -179,7 +179,7 @@ export class Replica {
   }
 
   /** Calls `run` after every commit that changed a file. Returns a function that cancels this. */
-  watch(run: () => void): () => void {
+  watch(run: (writes: NodeWrites) => void): () => void {
     this.#watchers.add(run);
     return () => void this.#watchers.delete(run);
   }
@@ -330,7 +330,7 @@ export class Replica {
     this.#early = [];
     for (const hint of early) if (!this.#choose(hint) && this.#queue.writes(hint.path)) this.#early.push(hint);
     for (const { entry, answer } of batch.waiting) entry.reply(answer);
-    if (batch.accepts.length + batch.contents.length + batch.erased.length > 0) for (const run of this.#watchers) run();
+    if (batch.accepts.length + batch.contents.length + batch.erased.length > 0) for (const run of this.#watchers) run(writes);
   }
 
   /**

@@ -7,8 +7,9 @@ import type { LifecycleRule } from "../../../src/core/cluster/retention/lifecycl
 import { LOCK } from "../../../src/core/cluster/retention/locks.ts";
 import { SETTINGS_KNOWN_MS } from "../../../src/core/limits.ts";
 import { RateLimit } from "../../../src/core/workers/rate-limit.ts";
+import { Coordinator } from "../../../src/datanode/coordinator/coordinator.ts";
 import { codeFrom } from "../../support/refusal.ts";
-import { collectingCluster, HOUR_MS } from "./collecting-cluster.ts";
+import { collectingCluster, HOUR_MS, interrupt } from "./collecting-cluster.ts";
 
 const SECOND_MS = 1_000;
 /** The day of a rule ends at the midnight after it. */
@@ -54,12 +55,12 @@ test("a bucket's rules delete files, discard old versions that are not locked, a
   expect(await until(codeFrom(client.uploads.attributes(upload)))).toBe("NOT_FOUND");
 });
 
-/** One DataNode with the bucket /b, which has versioning and this rule. `runRound` spares a test the wait for the next round. */
+/** One DataNode with the bucket /b, which has versioning and this rule. `runRound` sets the rules, which begins a round. */
 async function bucketWith(...rules) {
-  const { cluster, client, until, wake } = await collectingCluster();
+  const { cluster, client, until } = await collectingCluster();
   const setRules = (lifecycle) =>
     client.put(bucketName("/b"), Buffer.from(JSON.stringify({ versioned: [{ fromMs: 0 }], lifecycle })));
-  await until(setRules(rules.map((rule, index) => ({ id: `rule-${index}`, prefix: "", tags: {}, ...rule }))));
+  await until(setRules([]));
   /** `meanwhile` runs after the round has decided on its first deletion, and before it makes it. */
   const runRound = async (meanwhile = async () => {}) => {
     cluster.runtime.advance(5 * SECOND_MS);
@@ -70,7 +71,7 @@ async function bucketWith(...rules) {
       await interruption;
       await spend.call(this, cost);
     });
-    wake("lifecycle");
+    await until(setRules(rules.map((rule, index) => ({ id: `rule-${index}`, prefix: "", tags: {}, ...rule }))));
     cluster.runtime.advance(5 * SECOND_MS + SETTINGS_KNOWN_MS);
     expect(interruption).toBeDefined();
     await until(interruption);
@@ -117,17 +118,17 @@ test("an old version stays if its rule is removed just before it would be discar
 });
 
 test("an old version that is current again is not discarded", async () => {
-  const { cluster, client, until, wake, run } = await collectingCluster(THREE_NODES);
+  const { cluster, client, until, skip, run } = await collectingCluster(THREE_NODES);
   const lifecycle = [{ id: "old", prefix: "", tags: {}, discardAfterMs: 24 * HOUR_MS }];
   await until(client.put(bucketName("/b"), new TextEncoder().encode(JSON.stringify({ versioned: [{ fromMs: 0 }], lifecycle }))));
   for (let version = 1; version <= 10; version += 1) await until(client.put("/b/f", BYTES));
   await until(client.remove("/b/f"));
   const [deletion] = await until(client.versions("/b/f"));
+  using _ = interrupt(Coordinator, "discardOld", () =>
+    client.removeVersion("/b/f", { version: 11, random: deletion?.operation.random ?? "" }),
+  );
   cluster.skewAllClocks(A_DAY_LATER_MS);
-  const before = cluster.accepts.length;
-  wake("lifecycle");
-  cluster.runtime.advanceUntil(() => cluster.accepts.slice(before).some(({ path }) => path === "/b/f"), HOUR_MS);
-  await until(client.removeVersion("/b/f", { version: 11, random: deletion?.operation.random ?? "" }));
+  skip(0);
   await run("lifecycle");
   expect((await until(client.versions("/b/f"))).map(({ version }) => version)).toEqual([10]);
 });

@@ -81,6 +81,8 @@ export class ClusterTime {
   readonly #clock: Clock;
   readonly elapsedMs: () => number;
   readonly #startedMs: number;
+  /** The tracked time that the disk had at the start. */
+  readonly #storedMs: number | undefined;
   #checkedMs: number;
   #phase: Phase = { name: "new" };
   #state: ClockState = ClockState.UNCHECKED;
@@ -110,6 +112,7 @@ export class ClusterTime {
     this.#checkedMs = this.#startedMs;
     this.#record = recordIn(stored);
     if (isPossibleTime(writtenAtMs)) {
+      this.#storedMs = writtenAtMs;
       this.#resume(writtenAtMs, clockJumpMs);
       this.#offsetMs = writtenAtMs + this.#record.aheadMs - this.#startedMs;
     } else this.#steps = NO_STEPS;
@@ -167,6 +170,13 @@ export class ClusterTime {
   mayHaveBeenAfter(timeMs: number): boolean {
     const lacksHistory = (this.#steps.runs[0]?.fromMs ?? this.#record.runFromMs) === 0;
     return (lacksHistory && !this.#hasVote) || (this.#steps.setbacks.at(-1)?.toMs ?? 0) > timeMs;
+  }
+
+  /** Whether the time may include downtime that no vote has confirmed. A machine that boots with a wrong clock looks the same. */
+  get mayAssumeDowntime(): boolean {
+    if (this.#phase.name !== "verified") return true;
+    const stoppedMs = this.#storedMs ?? this.#steps.runs.at(-1)?.toMs ?? Number.POSITIVE_INFINITY;
+    return !this.#hasVote && this.#trackedMs() - (this.elapsedMs() - this.#startedMs) - stoppedMs > CLOCK_JUMP_MS_MAX;
   }
 
   get stored(): StoredTime {
