@@ -49,7 +49,7 @@ export interface UploadPorts {
 export interface UploadRequest {
   readonly path: Path;
   readonly content: Content;
-  /** The content is one part of a multipart upload, so it is never stored inline. */
+  /** The content may be joined with other chunks, so it is never stored inline. */
   readonly isPart?: boolean;
   /** Only content within the policy's limit is stored inline, even where a higher limit applies (inline-limit.ts). */
   readonly prefersChunks?: boolean;

@@ -4,16 +4,17 @@
  *
  * The register `multipart /file ID` stands for the upload. It has the type, metadata and headers of the future file, and owns the
  * chunks of all parts. Each part also has a register of its own, so parts never wait for each other, and any client can continue
- * the upload.
+ * the upload. A small part is inline in that register (register/part.ts).
  *
  * Completing the upload is one conditional change of the file. It moves no bytes, because the new version names the chunks where
- * they are (P21). tombstone-collector.ts removes what is left behind, also after a crash.
+ * they are (P21). Only inline parts are stored again: as the file's inline content, or as chunks beside those of other parts.
+ * tombstone-collector.ts removes what is left behind, also after a crash.
  */
 
 import { NO_BYTES } from "../../core/base/bytes.ts";
 import { checksumOf } from "../../core/base/checksum.ts";
 import { retry } from "../../core/base/concurrency/retry.ts";
-import { ignoreFailure, isOperatingFailure, lostRace, QdfsError } from "../../core/base/errors.ts";
+import { ignoreFailure, lostRace, QdfsError } from "../../core/base/errors.ts";
 import { nodeName, type Path } from "../../core/base/ids.ts";
 import { fileOf, multipartIdOf, multipartName, partName, partNumberOf } from "../../core/base/register-name.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
@@ -27,12 +28,13 @@ import {
   QUORUM_TIMEOUT_MS,
   RACE_ATTEMPTS_MAX,
 } from "../../core/limits.ts";
-import { headAlone, isLive } from "../../core/register/head.ts";
+import { isLive } from "../../core/register/head.ts";
+import { descriptionIn, isInlinePart, registerOfPart } from "../../core/register/part.ts";
 import { refuseSealed, SEALED } from "../../core/register/sealed.ts";
 import { headCodec } from "../../core/wire/codec.ts";
 import { chunkCountOf, sizedExtents, sliceOf, type VersionExtents } from "../../core/wire/extents.ts";
 import type { NamePage, Version } from "../../core/wire/generated/messages.ts";
-import { upload } from "../chunks/upload.ts";
+import { type UploadedContent, upload } from "../chunks/upload.ts";
 import type { NamesOptions, ObjectAttributes } from "../objects.ts";
 import type { Content, PutOptions, PutResult } from "../types.ts";
 import { change } from "./change.ts";
@@ -114,21 +116,22 @@ export class MultipartUploads {
   }
 
   /**
-   * Stores a part, or replaces the one with this number.
-   * @throws QdfsError NOT_FOUND (see `attributes`), and what a put throws
+   * Stores a part, or replaces the one with this number. The caller checks with `attributes` that the upload is open.
+   * @throws QdfsError what a put throws
    */
   async put(of: MultipartUpload, number: number, content: Content, options: PartOptions): Promise<Part> {
     const { sizeHintBytes = 0, hasEtag = false, headers } = options;
-    const { path, id } = of;
-    await this.attributes(of);
+    const { holder, limits } = this.#ports;
+    // A part that is only a little longer than a chunk, such as the usual 5 MiB, is not worth a second file.
+    const isOneChunk = limits.memory.fitsLargeChunks && sizeHintBytes <= 1.5 * holder.map.policy.chunkSizeBytes;
     const uploaded = await upload(this.#ports, {
-      path: multipartName(path, id),
+      path: multipartName(of.path, of.id),
       content,
-      isPart: true,
+      prefersChunks: true,
       isRarelyEdited: true,
       needsChecksum: !hasEtag,
       sizeHintBytes,
-      fileHintBytes: hintOfPart(sizeHintBytes),
+      fileHintBytes: isOneChunk ? sizeHintBytes * CHUNKS_MAX : hintOfPart(sizeHintBytes),
       beforeChunks: async () => ({}),
     });
     return await this.#storePart(of, number, uploaded, headers());
@@ -143,9 +146,8 @@ export class MultipartUploads {
     // The request fails if the source has just been archived. Writing the bytes still works then.
     const shared = await this.#share(of, range).catch(ignoreFailure);
     if (shared === undefined) return await this.put(of, number, content, { sizeHintBytes: sizeBytes, hasEtag: true, headers });
-    await this.attributes(of);
     for await (const _ of content);
-    return await this.#storePart(of, number, { ...shared, checksum: "" }, headers());
+    return await this.#storePart(of, number, { ...shared, checksum: "", inline: NO_BYTES }, headers());
   }
 
   /** Makes the upload an owner of the range's chunks (P21). Returns undefined if they are not suitable for a part. */
@@ -169,11 +171,12 @@ export class MultipartUploads {
   async #storePart(
     { path, id }: MultipartUpload,
     number: number,
-    content: VersionExtents & Pick<Version, "checksum">,
+    content: UploadedContent,
     headers: Version["headers"],
   ): Promise<Part> {
     const version = newVersion(content, { headers }, this.#ports.runtime.clock.wallMs());
-    await this.#store(partName(path, id, number), headCodec.encode(headAlone(version)), {});
+    const register = registerOfPart(version, content.inline);
+    await this.#store(partName(path, id, number), register.content, { headers: register.headers });
     return { number, version };
   }
 
@@ -182,17 +185,27 @@ export class MultipartUploads {
     return await inBatches(numbers, (number) => this.#part(of, number));
   }
 
-  async #part({ path, id }: MultipartUpload, number: number): Promise<Part | undefined> {
-    const request = { path: partName(path, id, number), version: 0, want: "content", budgetMs: OPERATION_BUDGET_MS } as const;
+  async #part(of: MultipartUpload, number: number): Promise<Part | undefined> {
+    const { head } = await readStrong(this.#ports, requestOfPart(of, number, "head"));
+    if (!isLive(head)) return undefined;
+    const description = descriptionIn(head.current);
+    if (description !== undefined) return { number, version: headCodec.decode(description).current };
+    const content = await this.#contentOfPart(of, number);
+    // The part may have been replaced between the two reads.
+    if (content === undefined || checksumOf(content) !== head.current.checksum) return await this.#part(of, number);
+    return { number, version: headCodec.decode(content).current };
+  }
+
+  async #contentOfPart(of: MultipartUpload, number: number): Promise<Uint8Array | undefined> {
+    const request = requestOfPart(of, number, "content");
     const read = await readStrong(this.#ports, request);
-    if (!isLive(read.head)) return undefined;
-    const { current: version } = headCodec.decode(await inlineContent(this.#ports, request, read, read.head.current));
-    return { number, version };
+    return isLive(read.head) ? await inlineContent(this.#ports, request, read, read.head.current) : undefined;
   }
 
   /**
    * Makes these parts the file's new version.
-   * @throws QdfsError ALREADY_EXISTS, VERSION_DIFFERS: nothing was done, and the upload stays open; BAD_USAGE: too many chunks
+   * @throws QdfsError ALREADY_EXISTS, VERSION_DIFFERS: nothing was done, and the upload stays open; BAD_USAGE: too many chunks;
+   * CONFLICT: a part has been replaced meanwhile; NOT_FOUND: the upload has ended
    */
   async complete(
     { path, id }: MultipartUpload,
@@ -204,16 +217,18 @@ export class MultipartUploads {
     const startedMs = clock.monotonicMs();
     if (attributes.headers?.[SEALED] === undefined) for (const { version } of parts) refuseSealed(path, version);
     const sizeBytes = parts.reduce((sum, { version }) => sum + version.sizeBytes, 0);
-    const all = parts.flatMap(({ version }) => sizedExtents(version));
+    const stored = await inBatches(parts, (part) => this.#forFile({ path, id }, part, parts.length === 1));
+    const inline = stored[0]?.inline ?? NO_BYTES;
+    const all = stored.flatMap((content) => sizedExtents(content));
     if (all.length > EXTENTS_MAX || chunkCountOf({ extents: all }) > CHUNKS_MAX)
       throw new QdfsError("BAD_USAGE", `the parts of ${path} have too many chunks: send fewer and larger parts`, { path });
     const extents = all.map((extent, at) => (at === all.length - 1 ? { ...extent, sizeBytes: 0 } : extent));
-    // The bytes were never read in one piece, so nobody knows the checksum of the whole.
-    const checksum = extents.length === 0 ? checksumOf(NO_BYTES) : "";
+    // Chunks were never read in one piece, so nobody knows the checksum of the whole.
+    const checksum = extents.length === 0 ? checksumOf(inline) : "";
     const version = newVersion({ sizeBytes, checksum, extents }, { ...attributes, by: conditions.by }, clock.wallMs());
     const done = await mutate(this.#ports, {
       path,
-      change: { put: { version, content: NO_BYTES, upload: multipartName(path, id) } },
+      change: { put: { version, content: inline, upload: multipartName(path, id) } },
       precondition: preconditionOf(conditions),
       ack: 0,
       budgetMs: OPERATION_BUDGET_MS,
@@ -225,19 +240,27 @@ export class MultipartUploads {
     return { path, version: made, random: operationId, sizeBytes, checksum, guarantee: "linearizable", acks, elapsedMs, node };
   }
 
+  /** The content of a part, in the form in which the file can name it. Only a file's only part can stay inline. */
+  async #forFile(of: MultipartUpload, { number, version }: Part, isOnly: boolean): Promise<UploadedContent> {
+    if (!isInlinePart(version)) return { ...version, inline: NO_BYTES };
+    const { path, id } = of;
+    const content = await this.#contentOfPart(of, number);
+    if (content === undefined) throw new QdfsError("NOT_FOUND", `there is no upload ${id} to ${path}`, { path, upload: id });
+    if (checksumOf(content) !== version.checksum)
+      throw new QdfsError("CONFLICT", `part ${number} of ${path} was replaced while its upload was being completed`, { path });
+    const request = { path: multipartName(path, id), content, sizeHintBytes: content.length, isPart: !isOnly };
+    return await upload(this.#ports, { ...request, beforeChunks: async () => ({}) });
+  }
+
   /** Aborts an upload. Its chunks are collected later. @throws QdfsError NOT_FOUND */
   async abort({ path, id }: MultipartUpload): Promise<void> {
     await change(this.#ports, multipartName(path, id), "remove", {});
   }
 
-  /** Removes the registers of a completed upload. If that fails, the rest is collected later. */
+  /** Removes the registers of a completed upload, at the same time so that they share a commit. What fails is collected later. */
   async #forget(of: MultipartUpload, parts: readonly Part[]): Promise<void> {
-    try {
-      await this.abort(of);
-      await inBatches(parts, ({ number }) => change(this.#ports, partName(of.path, of.id, number), "remove", {}));
-    } catch (error) {
-      if (!isOperatingFailure(error)) throw error;
-    }
+    const remove = ({ number }: Part) => change(this.#ports, partName(of.path, of.id, number), "remove", {});
+    await Promise.all([this.abort(of), inBatches(parts, remove)]).catch(ignoreFailure);
   }
 
   /** Numbers of the parts that have arrived, in ascending order, after `after`. Needs the SuperNode, as does `open`. */
@@ -275,6 +298,10 @@ export class MultipartUploads {
       budgetMs: OPERATION_BUDGET_MS,
     });
   }
+}
+
+function requestOfPart({ path, id }: MultipartUpload, number: number, want: "head" | "content") {
+  return { path: partName(path, id, number), version: 0, want, budgetMs: OPERATION_BUDGET_MS };
 }
 
 /** The size hint for uploading a part, scaled up so that the part gets at most PART_CHUNKS_MAX chunks. */

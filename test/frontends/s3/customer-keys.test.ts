@@ -171,7 +171,7 @@ test("no key stream is used twice: not for equal objects, equal parts, or a repe
   for (const number of [1, 1, 2]) {
     await send("PUT", `/data/zeros?uploadId=${upload.id}&partNumber=${number}`, A, zeros);
     const [{ version }] = await s3.client.uploads.parts(upload, [number]);
-    streams.push(Buffer.from(version.extents[0].checksums).toString("hex"));
+    streams.push(version.checksum);
   }
   for (const _ of [1, 2]) {
     await send("PUT", "/data/zeros", A, zeros);

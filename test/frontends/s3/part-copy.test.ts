@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { createHash, randomBytes } from "node:crypto";
 import { crc32 } from "node:zlib";
+import { checksumOf } from "../../../src/core/base/checksum.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
 import { multipartName } from "../../../src/core/base/register-name.ts";
 import { MIB } from "../../../src/core/limits.ts";
@@ -97,7 +98,7 @@ test("a client gets no chunks that its source does not own", async () => {
   const upload = await s3.client.uploads.begin("/parts/wrong", {}, "");
   const range = { source, startByte: TAIL[0], sizeBytes: 100, content: new Blob([new Uint8Array(100)]).stream() };
   const { version } = await s3.client.uploads.copy(upload, 1, range, () => ({}));
-  expect([...chunksOf(version)].map(({ chunk }) => ofSource.indexOf(chunk))).toEqual([-1]);
+  expect([version.extents, version.checksum]).toEqual([[], checksumOf(new Uint8Array(100))]);
 });
 
 test("shared chunks may repeat, and outlive a source that is collected before the upload completes", async () => {

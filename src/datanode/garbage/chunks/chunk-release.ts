@@ -12,8 +12,9 @@ import type { NodeNumber, Path } from "../../../core/base/ids.ts";
 import { BoundedCache } from "../../../core/base/memory/bounded-cache.ts";
 import { fileOf, partsPrefixOf } from "../../../core/base/register-name.ts";
 import { orphanAgeMs } from "../../../core/cluster/retention/retention.ts";
-import { MIB, QUORUM_TIMEOUT_MS } from "../../../core/limits.ts";
+import { MIB, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS } from "../../../core/limits.ts";
 import { confirmsOf, ownedIn } from "../../../core/register/holdings.ts";
+import { descriptionIn, isInlinePart } from "../../../core/register/part.ts";
 import { readableHead } from "../../../core/wire/codec.ts";
 import type { Release, Version } from "../../../core/wire/generated/messages.ts";
 import { pathPages } from "../../replica/store-pages.ts";
@@ -120,16 +121,26 @@ export class ChunkRelease {
 
   /**
    * A multipart upload has ended. If it was completed, its client removes the parts at once. So those that are left a little
-   * later were aborted. Their registers are in the same partition, and each holds a head that names its chunks.
+   * later were aborted. Their registers are in the same partition, and each names its chunks. An inline part is
+   * removed with its bytes.
    */
   announceParts(upload: Path): void {
-    const { store } = this.#parts;
+    const { store, coordinator } = this.#parts;
     const prefix = partsPrefixOf(upload);
     if (prefix === undefined) return;
     const announceAll = async (): Promise<void> => {
       const versions: Version[] = [];
-      for await (const parts of pathPages(this.#parts, { prefix, pageRows: PARTS_PER_PAGE }))
-        versions.push(...parts.flatMap((name) => readableHead(store.current(name)?.content ?? NO_BYTES)?.current ?? []));
+      for await (const parts of pathPages(this.#parts, { prefix, pageRows: PARTS_PER_PAGE })) {
+        const release = async (name: Path): Promise<void> => {
+          const { head = NO_BYTES, content } = store.current(name) ?? {};
+          const register = readableHead(head)?.current;
+          const part = register && readableHead(descriptionIn(register) ?? content ?? NO_BYTES)?.current;
+          if (part === undefined) return;
+          if (isInlinePart(part)) await coordinator.remove(name, OPERATION_BUDGET_MS, register).catch(ignoreFailure);
+          else versions.push(part);
+        };
+        await Promise.all(parts.map(release));
+      }
       this.announce(upload, versions, "purged");
     };
     this.#queue.add(announceAll, DISCARDED_MS);

@@ -35,6 +35,7 @@ export async function putPart(request: ConsoleRequest, path: string): Promise<ob
   if (isFirst) await write.requireRoom(parseCount(query.get("totalBytes") ?? "0", "totalBytes", 0));
   const { body, headers } = await contentOf(request, write);
   const upload = isFirst ? await client.uploads.begin(path, {}, by) : uploadIn(query, path);
+  if (!isFirst) await client.uploads.attributes(upload); // it may have been cancelled
   await client.uploads.put(upload, number, body, { sizeHintBytes: sizeBytes, hasEtag: true, headers });
   return { upload: upload.id };
 }

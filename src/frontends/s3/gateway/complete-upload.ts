@@ -129,11 +129,11 @@ async function complete(call: Call, named: readonly Named[], before: FileVersion
   const { request, client, by } = call;
   const path = nameOf(request);
   return await inUpload(call, async (upload) => {
-    const begun = await client.uploads.attributes(upload);
+    const numbers = named.map(({ number }) => number);
+    const [begun, stored] = await Promise.all([client.uploads.attributes(upload), client.uploads.parts(upload, numbers)]);
     const hasChecksum = CHECKSUM_HEADERS.some((name) => header(call, name) !== undefined);
     const key = hasChecksum ? requireKeyOf(call, begun) : keyForChecksums(call, begun);
-    const numbers = named.map(({ number }) => number);
-    const parts = chosenParts(named, await client.uploads.parts(upload, numbers), key);
+    const parts = chosenParts(named, stored, key);
     const { contentType, metadata, headers: all } = begun;
     const { [ALGORITHM]: algorithm, [CHECKSUM_TYPE]: type, ...rest } = all;
     const kept = Object.fromEntries(Object.entries(rest).filter(([name]) => !name.startsWith(CONDITION)));
