@@ -1,5 +1,14 @@
 import type { BufferSource } from "../core/base/memory/buffer-pool.ts";
-import type { BulkClient, ChunkCache, ControlDialer, LamportCounter, OpenSpill, Runtime, SessionDialer } from "../core/ports.ts";
+import type {
+  BulkClient,
+  ChunkCache,
+  ControlDialer,
+  FindLocalFiles,
+  LamportCounter,
+  OpenSpill,
+  Runtime,
+  SessionDialer,
+} from "../core/ports.ts";
 import { HeardCounter } from "../core/register/heard-counter.ts";
 import { CallerCache } from "./chunks/chunk-cache.ts";
 import { ChunkStores } from "./chunks/chunk-stores.ts";
@@ -47,6 +56,7 @@ export interface Assembly extends Connections {
   readonly cacheGroup?: CacheGroup | undefined;
   /** Whether the DataNode with this HTTP address runs on this machine. Its chunks are then preferred. */
   readonly isLocal?: ((http: string) => boolean) | undefined;
+  readonly findFiles?: FindLocalFiles | undefined;
   /** See ConnectOptions. */
   readonly traceparent?: (() => string | undefined) | undefined;
   /** Opens connections with which a gateway acts on behalf of the owner of an S3 key. Only in a secure cluster. */
@@ -67,7 +77,7 @@ export async function assemble(assembly: Assembly): Promise<Client> {
     const { bulk } = connections;
     const dialer = connections.sessions(counter, () => holder.clusterId);
     const peers = new Peers(dialer, holder);
-    const stores = new ChunkStores(bulk, peers, holder, runtime, assembly.isLocal);
+    const stores = new ChunkStores(bulk, peers, holder, runtime, assembly.isLocal, assembly.findFiles);
     const close = async () => {
       await stores.finishCopies();
       dialer.close();

@@ -6,7 +6,7 @@ import { CachedChunkConnections } from "../adapters/transport/http/cached-chunks
 import { HttpConnections } from "../adapters/transport/http/connections.ts";
 import { HttpControlDialer } from "../adapters/transport/http/control.ts";
 import { askCertificate } from "../adapters/transport/http/introduction.ts";
-import { type FindLocalFiles, LocalChunkConnections } from "../adapters/transport/http/local-chunks.ts";
+import { LocalChunkConnections } from "../adapters/transport/http/local-chunks.ts";
 import { mappedBuffers } from "../adapters/transport/http/memory-files.ts";
 import { SharedBodies } from "../adapters/transport/http/shared-bodies.ts";
 import { WebSocketSessionDialer } from "../adapters/transport/http/web-socket-session.ts";
@@ -15,7 +15,7 @@ import { keyFromSeed } from "../core/access/keys.ts";
 import { tokenIn } from "../core/access/token.ts";
 import { parseAddresses } from "../core/base/units.ts";
 import { VERSION } from "../core/base/version.ts";
-import type { Credentials, LocalChunkFiles, ReadResident, Runtime } from "../core/ports.ts";
+import type { Credentials, FindLocalFiles, LocalChunkFiles, ReadResident, Runtime } from "../core/ports.ts";
 import { SecurityMode } from "../core/wire/generated/messages.ts";
 import { type Assembly, assemble, type Connections } from "./assemble.ts";
 import { HeapFriendlyBulkClient } from "./chunks/heap-friendly-bulk.ts";
@@ -96,6 +96,7 @@ export async function connect(options: ConnectOptions & InternalOptions = {}, { 
     chunkCache: options.chunkCache,
     cacheGroup: options.cacheGroup,
     isLocal,
+    findFiles,
     traceparent: options.traceparent,
     ...connectionsWith(runtime, credentials, clusterId, forChunks(), usesPollSockets),
     onBehalfOf:

@@ -525,6 +525,9 @@ export interface LocalChunkFiles {
   cachedFile(chunk: ChunkId, start: number): CachedFile;
 }
 
+/** The files of the DataNode with this HTTP address. Undefined: they are not to be used. */
+export type FindLocalFiles = (http: string) => LocalChunkFiles | undefined;
+
 /** Fills `target` from a file without any access to its disk. Returns false if that is not possible. */
 export type ReadResident = (path: string, start: number, target: Uint8Array) => boolean;
 

@@ -42,6 +42,7 @@ function served({ rangeBytesMax = Number.POSITIVE_INFINITY, damaged = 0, memoryB
       seen.wholeChunks += 1;
       return new Uint8Array(BYTES);
     },
+    plainFilesOf: () => undefined,
     getRange: async (node, _, { start, end }, allocate) => {
       const target = allocate(Math.min(end + 1, BYTES.length) - start);
       seen.sentBytes += BYTES.copy(target, 0, start);

@@ -4,13 +4,23 @@ import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { codeOf, ignoreFailure, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { type ChunkId, type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
-import type { BufferPool } from "../../core/base/memory/buffer-pool.ts";
+import type { AllocateBytes, BufferPool } from "../../core/base/memory/buffer-pool.ts";
 import { fileOf } from "../../core/base/register-name.ts";
 import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { requireStoredBy } from "../../core/cluster/map/receipts.ts";
 import { type OnCached, readStripe, type ShardSource } from "../../core/erasure/read-stripe.ts";
 import { CONTROL_CALL_MS, HEDGE_MS, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
-import type { BulkClient, CachedFile, Cancel, ChunkRequest, Random, Receipt, Runtime } from "../../core/ports.ts";
+import type {
+  BulkClient,
+  CachedFile,
+  Cancel,
+  ChunkRequest,
+  FindLocalFiles,
+  LocalChunkFiles,
+  Random,
+  Receipt,
+  Runtime,
+} from "../../core/ports.ts";
 import { type NamedChunk, partsOfId } from "../../core/wire/extents.ts";
 import {
   type Configuration,
@@ -70,6 +80,7 @@ export class ChunkStores {
   readonly #holder: MapHolder;
   readonly #runtime: Runtime;
   readonly #isLocal: ((http: string) => boolean) | undefined;
+  readonly #findFiles: FindLocalFiles | undefined;
   #history: HolderHistory;
   #copies = new Set<Promise<unknown>>();
   #measured = new Map<NodeNumber, Measured>();
@@ -77,12 +88,20 @@ export class ChunkStores {
   /** The `traceparent` of the operation that moves the chunks; undefined: it is not traced. */
   #trace: string | undefined;
 
-  constructor(bulk: BulkClient, peers: Peers, holder: MapHolder, runtime: Runtime, isLocal?: (http: string) => boolean) {
+  constructor(
+    bulk: BulkClient,
+    peers: Peers,
+    holder: MapHolder,
+    runtime: Runtime,
+    isLocal?: (http: string) => boolean,
+    findFiles?: FindLocalFiles,
+  ) {
     this.#bulk = bulk;
     this.#peers = peers;
     this.#holder = holder;
     this.#runtime = runtime;
     this.#isLocal = isLocal;
+    this.#findFiles = findFiles;
     this.#history = new HolderHistory(runtime.clock);
   }
 
@@ -92,7 +111,7 @@ export class ChunkStores {
 
   /** A view of this object whose transfers carry the given trace context. */
   within(trace: string): ChunkStores {
-    const stores = new ChunkStores(this.#bulk, this.#peers, this.#holder, this.#runtime, this.#isLocal);
+    const stores = new ChunkStores(this.#bulk, this.#peers, this.#holder, this.#runtime, this.#isLocal, this.#findFiles);
     stores.#history = this.#history;
     stores.#copies = this.#copies;
     stores.#measured = this.#measured;
@@ -251,14 +270,28 @@ export class ChunkStores {
     }
   }
 
-  /** Reads a range of a chunk or shard, without verifying it. Rejects as BulkClient.getChunk does. */
-  getRange(
+  /** The files of the node, if this client can read any range of this chunk from them. */
+  plainFilesOf(node: NodeNumber, name: string): LocalChunkFiles | undefined {
+    const files = this.#findFiles?.(this.#peers.http(node));
+    return files?.cachedFile(name, 0).path === undefined ? undefined : files;
+  }
+
+  /**
+   * Reads a range of a chunk or shard, without verifying it. The node must have just allowed the caller to read it, because it is
+   * not asked again if the file can be read directly. Rejects as BulkClient.getChunk does.
+   */
+  async getRange(
     node: NodeNumber,
     name: string,
-    range: ChunkRequest["range"],
-    allocate: ChunkRequest["allocate"],
+    range: NonNullable<ChunkRequest["range"]>,
+    allocate: AllocateBytes,
   ): Promise<Uint8Array> {
-    return this.#fetch("fetch range", node, name, { range, allocate });
+    const files = this.plainFilesOf(node, name);
+    if (files !== undefined) {
+      const bytes = allocate(range.end + 1 - range.start);
+      if (files.cachedFile(name, range.start).read(bytes) || (await files.read(name, bytes, range.start))) return bytes;
+    }
+    return await this.#fetch("fetch range", node, name, { range, allocate });
   }
 
   /** Reads a shard or a range of it, without verifying it. Undefined if that fails or is late; the holder is then doubtful. */

@@ -5,7 +5,8 @@
  * checksums. Later reads take only their blocks from the disk. The lists are a cache in memory, so nothing new is stored, and a
  * list that was evicted is derived again. If the reader names a section of a shard, only that is read, and has a list (P72).
  *
- * A long range is answered with its checksums only. The reader fetches its blocks over HTTP.
+ * A long range is answered with its checksums only. The reader fetches its blocks over HTTP. The gateway of a sole
+ * DataNode reads the blocks of any range from the file.
  */
 import { checkChunk, checkShard } from "../../core/access/table.ts";
 import { NO_BYTES } from "../../core/base/bytes.ts";
@@ -16,7 +17,7 @@ import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { BufferPool } from "../../core/base/memory/buffer-pool.ts";
 import { limitToBudget } from "../../core/base/memory/memory-budget.ts";
 import type { ChunkFiles } from "../../core/datanode-ports.ts";
-import { CHUNK_BYTES_DEFAULT, MIB } from "../../core/limits.ts";
+import { CHUNK_BYTES_DEFAULT, MIB, TRANSFER_BUFFER_BYTES_MAX } from "../../core/limits.ts";
 import type { BulkHandler, Caller, OpenedChunk } from "../../core/ports.ts";
 import { areIntact, blockBytesOf, blockChecksums, RANGE_BYTES_MAX, RANGE_REQUEST_BYTES_MAX } from "../../core/wire/blocks.ts";
 import type { Blocks, ReadBlocks, Section } from "../../core/wire/generated/messages.ts";
@@ -31,7 +32,7 @@ const LIST_OVERHEAD_BYTES = 256;
 const SCANS_BYTES_MAX = 16 * MIB;
 
 export class BlockReads {
-  readonly #stores: Pick<BulkHandler, "openChunk">;
+  readonly #stores: Pick<BulkHandler, "openChunk" | "noteClientBytes">;
   readonly #files: Pick<ChunkFiles, "readRange">;
   /** The lists by name and checksum, because a name can be used for other bytes after its chunk was deleted. */
   readonly #lists: BoundedCache<string, Uint8Array>;
@@ -41,7 +42,7 @@ export class BlockReads {
   readonly #buffers = new BufferPool(CHUNK_BYTES_DEFAULT);
 
   constructor(
-    stores: Pick<BulkHandler, "openChunk">,
+    stores: Pick<BulkHandler, "openChunk" | "noteClientBytes">,
     files: Pick<ChunkFiles, "readRange">,
     listsBytesMax = limitToBudget("blockChecksums", LISTS_BYTES_MAX),
   ) {
@@ -69,7 +70,10 @@ export class BlockReads {
       content,
       checksums: list.subarray(firstBlock * CHECKSUM_BYTES, endBlock * CHECKSUM_BYTES),
     });
-    const list = this.#lists.get(key) ?? (await this.#derived(key, name, section));
+    // The whole file will be cached anyway. In huge pages, a gateway can later send it without a copy.
+    const prefetch = asked.section || opened.sizeBytes > TRANSFER_BUFFER_BYTES_MAX ? undefined : opened.prefetch;
+    const list = this.#lists.get(key) ?? (await this.#derived(key, name, section, prefetch));
+    if (asked.checksumsOnly) this.#stores.noteClientBytes?.(sizeBytes);
     if (asked.checksumsOnly || sizeBytes > RANGE_REQUEST_BYTES_MAX) return blocksOf(NO_BYTES, list);
     const blocks = blocksOf(new Uint8Array(to - from), list);
     await this.#files.readRange(name, section.start + from, blocks.content);
@@ -94,10 +98,12 @@ export class BlockReads {
     return opened;
   }
 
-  #derived(key: string, name: string, section: Section): Promise<Uint8Array> {
+  #derived(key: string, name: string, section: Section, prefetch: OpenedChunk["prefetch"]): Promise<Uint8Array> {
     let reading = this.#wholeReads.get(key);
     if (reading === undefined) {
-      reading = this.#readWhole(key, name, section).finally(() => this.#wholeReads.delete(key));
+      reading = Promise.resolve(prefetch?.(0, section.sizeBytes))
+        .then(() => this.#readWhole(key, name, section))
+        .finally(() => this.#wholeReads.delete(key));
       this.#wholeReads.set(key, reading);
     }
     return reading;

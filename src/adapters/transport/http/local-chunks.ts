@@ -10,15 +10,12 @@ import { checksumOf } from "../../../core/base/checksum.ts";
 import { unlessAborted } from "../../../core/base/concurrency/abort.ts";
 import type { ChunkId } from "../../../core/base/ids.ts";
 import { CHUNK_BYTES_MAX } from "../../../core/limits.ts";
-import type { LocalChunkFiles } from "../../../core/ports.ts";
+import type { FindLocalFiles, LocalChunkFiles } from "../../../core/ports.ts";
 import { hasZerosIndex } from "../../../core/wire/extents.ts";
 import { isShardName } from "../../../core/wire/stripe.ts";
 import type { Link } from "../links.ts";
 import { ACCEPT_FILE_HEADER, FILE_STATUS, LOCAL_BYTES_MIN, parseChunkPath, STAGED_HEADER } from "./bulk-wire.ts";
 import { type Allocate, HttpConnections, type HttpReply, type HttpRequest } from "./connections.ts";
-
-/** The files of the DataNode with this HTTP address. Undefined: they are not to be used. */
-export type FindLocalFiles = (http: string) => LocalChunkFiles | undefined;
 
 type Send = (request: HttpRequest) => Promise<HttpReply>;
 
