@@ -5,7 +5,7 @@
 import { ignoreFailure } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
-import { READ_HEDGE_MS } from "../../core/limits.ts";
+import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import { isAbsent } from "../../core/register/ballot.ts";
 import { newestIn } from "../../core/register/newest.ts";
 import { reaches, readNeed } from "../../core/register/quorum.ts";
@@ -13,9 +13,6 @@ import { decidesRead } from "../../core/register/reader.ts";
 import { readableHead } from "../../core/wire/codec.ts";
 import { type Head, type Held, Want } from "../../core/wire/generated/messages.ts";
 import type { ReadPorts } from "./read.ts";
-
-/** After this time, ordinary reads take over, which ask other replicas. */
-const TIMEOUT_MS = 4 * READ_HEDGE_MS;
 
 /** The head of each version's register, or undefined where the answers do not decide it. */
 export async function agreedHeads(
@@ -27,10 +24,11 @@ export async function agreedHeads(
   const configuration = await holder.configurationOf(path);
   const quorum = new Set<NodeNumber>();
   for (const node of router.readOrder(replicasOf(configuration))) if (!reaches(configuration, readNeed, quorum)) quorum.add(node);
+  const timeoutMs = Math.min(budgetMs, QUORUM_TIMEOUT_MS);
   const answers = await Promise.all(
     [...quorum].map(async (node, at) => {
       const read = { path, want: at === 0 ? Want.HEAD : Want.BALLOT, version: 0, archived };
-      const answer = await peers.call(node, configuration, { read }, Math.min(budgetMs, TIMEOUT_MS)).catch(ignoreFailure);
+      const answer = await peers.call(node, configuration, { read }, timeoutMs).catch(ignoreFailure);
       return { node, registers: answer?.heldArchive?.registers ?? [] };
     }),
   );

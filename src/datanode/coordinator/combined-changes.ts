@@ -11,7 +11,6 @@ import { isInline } from "../../core/register/head.ts";
 import type { ProposalOutcome } from "../../core/register/proposer.ts";
 import type { Head } from "../../core/wire/generated/messages.ts";
 import type { Attempt } from "./attempt.ts";
-import type { PlannedDiscard } from "./decider.ts";
 
 /** Inline bytes of combined changes (P38) in one accept, not counting those of the first. */
 const COMBINED_BYTES_MAX = 256 * KIB;
@@ -19,6 +18,13 @@ const COMBINED_BYTES_MAX = 256 * KIB;
 /** A decision that requires a proposal of a new head. */
 export type Change = Exclude<Decision, { kind: "recorded" | "stale" }>;
 export type NewVersion = Extract<Change, { kind: "changed" }>;
+
+/** A discard that has been looked up, and has had no effect yet. */
+export interface PlannedDiscard {
+  decide(head: Head): Decision;
+  /** Deletes the version's register in the archive, if it has one. False if the head must be read again. */
+  removeRegister(counter: number): Promise<boolean>;
+}
 
 /** A change that waits in its file's queue. An earlier change may include it in its own proposal. */
 export interface WaitingChange {
