@@ -30,6 +30,20 @@ test.each(["put", "read", "remove"] as const)("a %s wakes all DataNodes, and the
   expect(cluster.map.version).toBe(version);
 });
 
+test("a watcher lets the cluster rest, and hears of the next put within 50 ms", async () => {
+  const { cluster, client, resting } = await restingCluster();
+  const { clock } = cluster.runtime;
+  const events = client.watch("/")[Symbol.asyncIterator]();
+  expect((await cluster.until(events.next())).value).toMatchObject({ kind: "position" });
+  const heard = events.next();
+  cluster.runtime.advance(REST_AFTER_MS + 2_000);
+  expect(resting()).toBe(4);
+  const beganMs = clock.monotonicMs();
+  await cluster.until(client.put("/b", BYTE));
+  expect((await cluster.until(heard)).value).toMatchObject({ kind: "version", path: "/b" });
+  expect(clock.monotonicMs() - beganMs).toBeLessThan(50);
+});
+
 test("the check of a bucket's settings that follows an overwrite does not delay the rest", async () => {
   const { cluster, client, resting } = await restingCluster();
   for (let count = 0; count < 2; count += 1) await cluster.until(client.put("/photos/a", BYTE));

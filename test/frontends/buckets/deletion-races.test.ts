@@ -40,6 +40,24 @@ async function start(seed = 1) {
   return { cluster, gateway, wait, put, modes };
 }
 
+test("a listing of names reads no settings twice, and shows at once what another gateway has created or deleted", async () => {
+  const { cluster, gateway } = await start();
+  const reads: string[] = [];
+  const { buckets } = gateway(async (call, name) => void (call === "read" && reads.push(name)));
+  const other = gateway().buckets;
+  const listed = () => cluster.until(buckets.list({ namesOnly: true }));
+  expect(await listed()).toEqual(await listed());
+  expect(reads).toEqual(["bucket /data"]);
+  expect(await cluster.until(buckets.settings("new"))).toBeUndefined();
+  await cluster.until(other.create("new", "", false, { createdAtMs: 5 }));
+  expect(await listed()).toMatchObject([{ name: "data" }, { name: "new", createdAtMs: 5 }]);
+  const removal = other.remove("new", "");
+  cluster.runtime.advance(900);
+  await listed();
+  await cluster.until(removal);
+  expect(await listed()).toMatchObject([{ name: "data" }]);
+});
+
 test("either the deletion fails or all racing puts do, and the settings stay until then", async () => {
   const seen = new Set<string>();
   for (let seed = 1; seed <= (LONG ? 200 : 12); seed++) {
