@@ -83,8 +83,7 @@ export function payloadOf(
     const reader = new PieceReader(source);
     const trailer = new Map<string, string>();
     const isSigned = format === undefined && sha256 !== "UNSIGNED-PAYLOAD";
-    const names = [...(needsMd5 ? ["md5"] : []), ...(isSigned ? ["sha256"] : [])];
-    const hash = names.length === 0 ? undefined : bodyHash(names, sizeBytes);
+    const { names, hash } = beginHash(needsMd5, isSigned, sizeBytes);
     const streams = new Map<Algorithm, Checksum>();
     for (const algorithm of algorithms) streams.set(algorithm, await checksumStream(algorithm));
     let passedBytes = 0;
@@ -125,6 +124,12 @@ export function payloadOf(
       return summary;
     },
   };
+}
+
+/** The hash is undefined if no digest is needed, which saves the copy for the thread that hashes. */
+function beginHash(needsMd5: boolean, needsSha256: boolean, sizeBytes: number | undefined) {
+  const names = [...(needsMd5 ? ["md5"] : []), ...(needsSha256 ? ["sha256"] : [])];
+  return { names, hash: names.length === 0 ? undefined : bodyHash(names, sizeBytes) };
 }
 
 /** The checksums of a body that has ended, by their header names. @throws S3Error if the client has sent other values */
