@@ -17,7 +17,7 @@ import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { BufferPool } from "../../core/base/memory/buffer-pool.ts";
 import { limitToBudget } from "../../core/base/memory/memory-budget.ts";
 import type { ChunkFiles } from "../../core/datanode-ports.ts";
-import { CHUNK_BYTES_DEFAULT, MIB, TRANSFER_BUFFER_BYTES_MAX } from "../../core/limits.ts";
+import { CHUNK_BYTES_DEFAULT, MIB } from "../../core/limits.ts";
 import type { BulkHandler, Caller, OpenedChunk } from "../../core/ports.ts";
 import { areIntact, blockBytesOf, blockChecksums, RANGE_BYTES_MAX, RANGE_REQUEST_BYTES_MAX } from "../../core/wire/blocks.ts";
 import type { Blocks, ReadBlocks, Section } from "../../core/wire/generated/messages.ts";
@@ -70,9 +70,7 @@ export class BlockReads {
       content,
       checksums: list.subarray(firstBlock * CHECKSUM_BYTES, endBlock * CHECKSUM_BYTES),
     });
-    // The whole file will be cached anyway. In huge pages, a gateway can later send it without a copy.
-    const prefetch = asked.section || opened.sizeBytes > TRANSFER_BUFFER_BYTES_MAX ? undefined : opened.prefetch;
-    const list = this.#lists.get(key) ?? (await this.#derived(key, name, section, prefetch));
+    const list = this.#lists.get(key) ?? (await this.#derived(key, name, section));
     if (asked.checksumsOnly) this.#stores.noteClientBytes?.(sizeBytes);
     if (asked.checksumsOnly || sizeBytes > RANGE_REQUEST_BYTES_MAX) return blocksOf(NO_BYTES, list);
     const blocks = blocksOf(new Uint8Array(to - from), list);
@@ -98,12 +96,10 @@ export class BlockReads {
     return opened;
   }
 
-  #derived(key: string, name: string, section: Section, prefetch: OpenedChunk["prefetch"]): Promise<Uint8Array> {
+  #derived(key: string, name: string, section: Section): Promise<Uint8Array> {
     let reading = this.#wholeReads.get(key);
     if (reading === undefined) {
-      reading = Promise.resolve(prefetch?.(0, section.sizeBytes))
-        .then(() => this.#readWhole(key, name, section))
-        .finally(() => this.#wholeReads.delete(key));
+      reading = this.#readWhole(key, name, section).finally(() => this.#wholeReads.delete(key));
       this.#wholeReads.set(key, reading);
     }
     return reading;
