@@ -22,6 +22,8 @@ const COMPLETE_FOR_MS = 1_000;
 const SHARED_FOR_MS = 100;
 /** Timeout for fetching a directory's mtime. After it, a lookup returns the last known mtime. */
 const MTIME_TIMEOUT_MS = 1_000;
+/** The most subdirectories whose mtimes are fetched together. */
+const SHARED_TIMES_MAX = 64;
 
 interface Subdirectories {
   /** Monotonic times of the request for these names (`askedMs`) and of the last complete listing (`completeMs`). */
@@ -30,12 +32,20 @@ interface Subdirectories {
   readonly names: Promise<ReadonlySet<string> | undefined>;
 }
 
+/** The latest request for the mtime of a subdirectory, and the mtimes of its siblings if one of them was looked up, too. */
+interface SiblingTimes {
+  readonly askedMs: number;
+  readonly touches: number | undefined;
+  page?: Promise<NamePage | undefined>;
+}
+
 export class Catalogue {
   readonly #client: Client;
   readonly #runtime: Runtime;
   readonly #timeoutMs: number;
   readonly #bestEffort: BestEffortRequests;
   readonly #subdirectories = new WeakMap<Place, Subdirectories>();
+  readonly #siblingTimes = new WeakMap<Place, SiblingTimes>();
   #absentUntilMs = Number.NEGATIVE_INFINITY;
   #probe: Promise<void> | undefined;
 
@@ -59,6 +69,17 @@ export class Catalogue {
       return [];
     });
     return { names, next: more ? entries.at(-1)?.name.slice(prefix.length) : undefined };
+  }
+
+  /** Like `list`. A page that has the whole directory also answers `mayBeDirectory`, because programs then look for more names. */
+  async listCurrent(place: Place, after: string, limit: number): Promise<NamesPage> {
+    const askedMs = this.#runtime.clock.monotonicMs();
+    const page = await this.list(place.path, after, limit);
+    if (after !== "" || page.next !== undefined) return page;
+    const names = new Set(page.names.flatMap(({ name, listedAs }) => (listedAs === "directory" ? [name] : [])));
+    if (askedMs >= (this.#subdirectories.get(place)?.askedMs ?? askedMs))
+      this.#subdirectories.set(place, { askedMs, completeMs: askedMs, names: Promise.resolve(names) });
+    return page;
   }
 
   /** Whether the directory is empty. Invalid names, which `list` omits, count as entries. @throws as `list` */
@@ -129,10 +150,29 @@ export class Catalogue {
     }
   }
 
-  /** When the entries of a directory last changed, as of a moment ago, in microseconds. Undefined: no SuperNode can tell now. */
-  async changedAtUs(directory: Path): Promise<number | undefined> {
-    const page = await this.#bestEffort.ask(() => this.#ask(directory, { limit: 1, times: true, eventual: true }));
-    return page?.changedAtUs;
+  /**
+   * When the entries of a directory last changed, as of a moment ago, in microseconds. Undefined: no SuperNode can tell now.
+   * A program that walks a tree looks up one sibling after the other, so from the second on, they share a request.
+   */
+  async changedAtUs(directory: Path, parent?: Place): Promise<number | undefined> {
+    const shared = parent && this.#sharedTimes(parent);
+    const page = await shared;
+    if (shared !== undefined && page === undefined) return undefined;
+    const listed = page?.entries.find(({ name }) => name === markerOf(directory));
+    return (listed ?? (await this.#askTimes(directory, { limit: 1 })))?.changedAtUs;
+  }
+
+  /** Undefined unless a subdirectory of `parent` has just been asked for, and this mount has not changed `parent` since. */
+  #sharedTimes(parent: Place): Promise<NamePage | undefined> | undefined {
+    const [nowMs, known] = [this.#runtime.clock.monotonicMs(), this.#siblingTimes.get(parent)];
+    if (known === undefined || nowMs - known.askedMs >= SHARED_FOR_MS || known.touches !== parent.touches)
+      return void this.#siblingTimes.set(parent, { askedMs: nowMs, touches: parent.touches });
+    known.page ??= this.#askTimes(parent.path, { subdirectories: true, limit: SHARED_TIMES_MAX });
+    return known.page;
+  }
+
+  #askTimes(directory: Path, options: NamesOptions): Promise<NamePage | undefined> {
+    return this.#bestEffort.ask(() => this.#ask(directory, { ...options, times: true, eventual: true }));
   }
 
   /** Like `changedAtUs`, but reflects every acknowledged change. */

@@ -46,14 +46,15 @@ export class FilesView implements View {
     return { type: "directory", version: place.stored, view: new VersionsView(this.#client, this.#catalogue) };
   }
 
-  list({ path }: Place, after: string, limit: number): Promise<NamesPage> {
-    return this.#catalogue.list(path, after, limit, this.#options.atMs !== undefined);
+  list(place: Place, after: string, limit: number): Promise<NamesPage> {
+    if (this.#options.atMs === undefined) return this.#catalogue.listCurrent(place, after, limit);
+    return this.#catalogue.list(place.path, after, limit, true);
   }
 
   /** `parent`: the directory in which the path is, if the mount knows it. */
   async findPath(path: Path, options: FindOptions, parent?: Place): Promise<FoundEntry | undefined> {
     if (this.#options.atMs !== undefined) return await this.#find(path, options);
-    const askTime = async () => options.changedAtUs ?? (await this.#catalogue.changedAtUs(path));
+    const askTime = async () => options.changedAtUs ?? (await this.#catalogue.changedAtUs(path, parent));
     const isDirectoryLikely = options.was === "directory" || options.listedAs === "directory";
     const [found, changedAtUs] = await Promise.all([
       this.#find(path, options, parent),

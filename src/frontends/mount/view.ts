@@ -31,6 +31,8 @@ export interface FoundEntry {
 export interface Place {
   readonly path: Path;
   readonly stored: Version | undefined;
+  /** How often this mount has added or removed an entry. */
+  readonly touches?: number;
 }
 
 export interface FindOptions {

@@ -128,6 +128,7 @@ test("large files hold what was written into their ranges, while they evict each
     const below = (count) => Math.floor(runtime.random.unit() * count);
     const same = (actual, expected) => expect(actual.toString("hex"), `seed ${seed}`).toBe(expected.toString("hex"));
     const reads = [];
+    // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it has one branch for each random choice
     const edit = async (path) => {
       let [draft, model] = [new Draft(ports, path), Buffer.from(runtime.random.hex(10 * SLICED_CHUNK))];
       await draft.write(0, model);
