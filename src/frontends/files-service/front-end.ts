@@ -5,7 +5,8 @@ import { codeOf, ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import { INLINE_BYTES_MAX, KIB } from "../../core/limits.ts";
 import type { Timers } from "../../core/ports.ts";
 import { codecOf, PARTS_MAX } from "../../core/wire/codec.ts";
-import type { FileChangeReply, FileReply, MessageName, Messages, PutFilePiece } from "../../core/wire/generated/messages.ts";
+import { DirectWriter } from "../../core/wire/direct-writer.ts";
+import type { FileChangeReply, MessageName, Messages, PutFilePiece } from "../../core/wire/generated/messages.ts";
 import type { Clients } from "./clients.ts";
 import { MessageMemory } from "./message-memory.ts";
 import { FileOperations, type OpenedFile } from "./operations.ts";
@@ -13,6 +14,8 @@ import { FileOperations, type OpenedFile } from "./operations.ts";
 /** With this much content, a message stays below the 4 MiB that gRPC accepts by default. */
 export const UNARY_BYTES_MAX = 4_000_000;
 const PIECE_BYTES = 256 * KIB;
+/** Begins the field `content` of a FileReply. Later pieces have no other field, so their bytes are sent without encoding. */
+const CONTENT_TAG = (2 << 3) | 2;
 /** A walk through a local directory yields paths such as `./a`, whose dot is not meant as a part of the name. */
 const LEADING_DOTS = /^(?:\.(?:\/+|$))+/;
 
@@ -184,11 +187,13 @@ async function sendWhole(call: FilesCall, { reply, sizeBytes, body }: OpenedFile
 }
 
 async function sendPieces(call: FilesCall, { reply, body }: OpenedFile): Promise<void> {
-  let fields: Omit<FileReply, "content"> = reply;
+  let isFirst = true;
   for await (const chunk of body) {
     for (let at = 0; at < chunk.length; at += PIECE_BYTES) {
-      await send(call, "FileReply", { ...fields, content: chunk.subarray(at, at + PIECE_BYTES) });
-      fields = { file: null, guarantee: "", datanodes: [] };
+      const content = chunk.subarray(at, at + PIECE_BYTES);
+      if (isFirst) await send(call, "FileReply", { ...reply, content });
+      else await call.stream.send(new DirectWriter().uint32(CONTENT_TAG).uint32(content.length).finish(), content);
+      isFirst = false;
     }
   }
 }

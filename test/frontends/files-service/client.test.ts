@@ -62,7 +62,7 @@ function expire(delayMs: number): void {
 
 async function answer(call: FilesCall): Promise<void> {
   const { stream, method } = call;
-  const intact: Stream = { signal: stream.signal, receive: () => stream.receive(), send: (bytes) => stream.send(bytes) };
+  const intact: Stream = { signal: stream.signal, receive: () => stream.receive(), send: (...parts) => stream.send(...parts) };
   calls.push(method);
   running += 1;
   await frontEnd.answer({ ...call, stream: { ...intact, ...tamper(stream, method) } }).finally(() => running--);
@@ -184,7 +184,10 @@ test.each<[string, (one: FileAccess) => Promise<unknown>]>([
 });
 
 test("content that is damaged on its way is neither stored nor delivered as complete", async () => {
-  tamper = (stream) => ({ receive: () => stream.receive().then(flipped), send: (bytes) => stream.send(flipped(bytes)) });
+  tamper = (stream) => ({
+    receive: () => stream.receive().then(flipped),
+    send: (...parts) => stream.send(flipped(Buffer.concat(parts))),
+  });
   for (const content of [small, large]) expect(await codeFrom(files.put("/damaged", content))).toBe("CORRUPT");
   expect(await direct.head("/damaged")).toBeUndefined();
   for (const path of ["/small", "/large"]) expect(await codeFrom(read(path))).toBe("CORRUPT");
@@ -278,7 +281,7 @@ test.each([
 ])("a download whose streams break after %d replies ends with the error %p", async (replies, code) => {
   tamper = (stream, method) => {
     let left = method === "GetStream" ? replies : 1;
-    return { send: (bytes) => (left-- > 0 ? stream.send(bytes) : Promise.reject(new QdfsError("DEADLINE", "too slow"))) };
+    return { send: (...parts) => (left-- > 0 ? stream.send(...parts) : Promise.reject(new QdfsError("DEADLINE", "too slow"))) };
   };
   expect(await codeFrom(read("/large").then((bytes) => expect(bytes.equals(large)).toBe(true)))).toBe(code);
 });

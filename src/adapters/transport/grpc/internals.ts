@@ -1,6 +1,6 @@
 /** What we need from grpc-js beyond its public interface. Check this file when you upgrade that package. */
-import type { Http2Server, Http2Stream } from "node:http2";
-import type { Client, Metadata, Server, StatusObject } from "@grpc/grpc-js";
+import type { Http2Server, Http2Stream, ServerHttp2Stream } from "node:http2";
+import type { Client, Metadata, Server, ServerInterceptingCallInterface, StatusObject } from "@grpc/grpc-js";
 import type { InternalChannel } from "@grpc/grpc-js/build/src/internal-channel";
 import { assert } from "../../../core/base/errors.ts";
 
@@ -10,6 +10,23 @@ export function http2ServerOf(server: Server): Http2Server {
   const [listener] = listeners?.keys() ?? [];
   assert(listener !== undefined, "grpc-js has an HTTP/2 server");
   return listener;
+}
+
+/** A message begins with a flag for compression, and its length in four bytes. */
+const PREFIX_BYTES = 5;
+
+/** Sends `start` and `rest` as one message. grpc-js would copy it. `onSent` is not called if the call ends first. */
+export function sendUncopied(call: ServerInterceptingCallInterface, start: Buffer, rest: Uint8Array, onSent: () => void): void {
+  const stream: ServerHttp2Stream | undefined = Reflect.get(call, "stream");
+  assert(stream !== undefined, "the first interceptor gets the call that has the HTTP/2 stream");
+  if (!stream.headersSent || !stream.writable) {
+    call.sendMessage(Buffer.concat([start, rest]), onSent);
+    return;
+  }
+  const prefixed = Buffer.concat([Buffer.alloc(PREFIX_BYTES), start]);
+  prefixed.writeUInt32BE(start.length + rest.length, 1);
+  stream.write(prefixed);
+  stream.write(rest, (error) => (error ? stream.destroy() : onSent()));
 }
 
 /** grpc-js copies a status on its way to the caller, but keeps its object of trailers. */

@@ -7,6 +7,7 @@ import { QdfsError } from "../../../core/base/errors.ts";
 import type { HeapCollector } from "../../../core/base/memory/heap-collector.ts";
 import { formatDuration } from "../../../core/base/units.ts";
 import type { Timers } from "../../../core/ports.ts";
+import { sendUncopied } from "./internals.ts";
 import type { Status } from "./status.ts";
 
 /** How long a client may take to send or to read one message. */
@@ -55,10 +56,18 @@ export class PulledCall {
     });
   }
 
-  /** Resolves when flow control has let the message through. @throws QdfsError INTERRUPTED, DEADLINE */
-  send(message: Buffer): Promise<void> {
-    this.#collector.moved(COPIES * message.length);
-    return this.#wait("read", (done) => this.#call.sendMessage(message, done));
+  /**
+   * Resolves when flow control has let the message through. `rest` is the end of the message. It is not copied, so it must not
+   * change until then, and must not be reused after a failure.
+   * @throws QdfsError INTERRUPTED, DEADLINE
+   */
+  send(message: Buffer, rest?: Uint8Array): Promise<void> {
+    // TLS makes a copy of its own.
+    this.#collector.moved(COPIES * message.length + (rest?.length ?? 0));
+    return this.#wait("read", (done) => {
+      if (rest === undefined) this.#call.sendMessage(message, done);
+      else sendUncopied(this.#call, message, rest, done);
+    });
   }
 
   end(status: Status): void {
