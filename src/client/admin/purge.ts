@@ -39,7 +39,7 @@ export interface PurgeOutcome extends PurgeCounts {
   readonly skipped: readonly Path[];
   /** Present if too many buckets were left alone to name them all. */
   readonly hasMoreSkipped?: true;
-  /** Some of the files in whose current versions a mount has left overwritten bytes. Present if there are any. */
+  /** Some of the files whose current versions keep overwritten bytes on the disks. Present if there are any. */
   readonly ranged?: readonly Path[];
   /** DataNodes that did not take part to the end. */
   readonly absent: readonly { readonly node: string; readonly why: string }[];

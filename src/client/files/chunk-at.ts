@@ -5,7 +5,7 @@ import type { Path } from "../../core/base/ids.ts";
 import { refuseSealed } from "../../core/register/sealed.ts";
 import { chunksFrom, usedBytesOf } from "../../core/wire/extents.ts";
 import type { Version } from "../../core/wire/generated/messages.ts";
-import { readChunk } from "../chunks/download.ts";
+import { readPiece } from "../chunks/download.ts";
 import type { FileChunk, FileVersion, OperationOptions } from "../types.ts";
 import { find, type GetPorts } from "./get.ts";
 
@@ -24,11 +24,7 @@ export async function readChunkAt(
   // A version that has been through JSON has no usable extents.
   const [known] = extents[0]?.checksums instanceof Uint8Array ? chunksFrom({ extents, sizeBytes }, offset) : [];
   try {
-    if (known !== undefined) {
-      const start = known.used?.start ?? 0;
-      const read = { start, end: start + usedBytesOf(known) - 1, isIsolated: true };
-      return { offset: known.startByte + start, bytes: await readChunk(ports, path, known, known.used && read) };
-    }
+    if (known !== undefined) return { offset: known.endByte - usedBytesOf(known), bytes: await readPiece(ports, path, known) };
   } catch (error) {
     if (codeOf(error) === "CORRUPT") await findSame(ports, path, version, options);
     throw error;

@@ -4,7 +4,7 @@
  */
 import { isOperatingFailure } from "../../core/base/errors.ts";
 import type { SpoolFile } from "../../core/ports.ts";
-import { type NamedChunk, type Piece, partOfPiece, usedBytesOf } from "../../core/wire/extents.ts";
+import { type Piece, partOfPiece, usedBytesOf } from "../../core/wire/extents.ts";
 import type { ChunkRead } from "../chunks/download.ts";
 import type { ChunkUpload } from "./chunk-upload.ts";
 import { joinSlices, type Span } from "./draft-layout.ts";
@@ -18,7 +18,7 @@ export interface BlockPorts {
   readonly usesRanges: boolean;
   /** Whether the commit may come hours after a block was uploaded. See `ChunkUpload.put`. */
   readonly isEarly: boolean;
-  readChunk(chunk: NamedChunk, read: ChunkRead): Promise<Uint8Array>;
+  readChunk(chunk: Piece, read: ChunkRead): Promise<Uint8Array>;
 }
 
 /** A chunk, or the content of a small version. */

@@ -3,8 +3,8 @@
  *
  * A chunk is stored whole or not at all, so small chunks make small changes cheap. But every chunk and extent makes the head
  * larger, and the head must hold the file's history, too. The rules are:
- * * A change stores the *slices* of 128 KiB that it touches. In a large file, the bytes between them stay in their chunk as
- *   *ranges*, and nearby slices share one new chunk. In a smaller file, they are copied as slices, so that they are copied once.
+ * * A change stores the *slices* of 128 KiB that it touches. In a large file or chunk, the bytes between them stay where they
+ *   are, as *ranges*, and nearby slices share one new chunk. Elsewhere they are copied as slices, so that they are copied once.
  * * A chunk of which less than half is still used is given up, and its ranges are copied.
  * * Appended bytes are merged with the chunks before them once these are not much larger. So a log ends in a few short chunks.
  * * A hole names chunks of zeros, whose sizes are powers of two. The largest one grows with the file's holes.
@@ -12,10 +12,10 @@
  */
 import { CHECKSUM_BYTES } from "../../core/base/checksum.ts";
 import { CHUNK_BYTES_MAX, CHUNKS_MAX, EXTENT_BYTES, EXTENTS_MAX, KIB } from "../../core/limits.ts";
-import { chunkId, type Piece, partsOfId } from "../../core/wire/extents.ts";
+import { chunkId, type Piece, partsOfId, type VersionExtents } from "../../core/wire/extents.ts";
 
 const SLICES_PER_CHUNK = 32;
-/** Ranges leave overwritten bytes on the disks. So a file has none unless it has the size of this many chunks. */
+/** Ranges leave overwritten bytes on the disks. So only files of this many chunks get them, and large chunks. */
 const RANGED_FILE_CHUNKS = 8;
 /** Slices share a chunk only within this many chunks of the file, so that a sequential reader fetches the shared chunk once. */
 const PACK_REACH_CHUNKS = 4;
@@ -60,9 +60,15 @@ export function sliceBytesOf(chunkSizeBytes: number): number {
   return Math.ceil(chunkSizeBytes / SLICES_PER_CHUNK);
 }
 
-/** Whether a change of a file of this size leaves ranges. */
-export function usesRanges(sizeBytes: number, chunkSizeBytes: number): boolean {
-  return sizeBytes >= RANGED_FILE_CHUNKS * chunkSizeBytes;
+/** Whether a change of this version leaves ranges. */
+export function usesRanges({ sizeBytes, extents }: VersionExtents, chunkSizeBytes: number): boolean {
+  if (sizeBytes >= RANGED_FILE_CHUNKS * chunkSizeBytes) return true;
+  return extents.some((extent) => isLargeChunk(Math.min(extent.chunkSizeBytes, sizeBytes), chunkSizeBytes));
+}
+
+/** Whether a chunk is too large to be stored again for a small change. */
+export function isLargeChunk(sizeBytes: number, chunkSizeBytes: number): boolean {
+  return sizeBytes > 2 * chunkSizeBytes;
 }
 
 /**

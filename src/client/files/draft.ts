@@ -26,6 +26,7 @@ import {
   bytesIn,
   compactLayout,
   holeBytesMaxOf,
+  isLargeChunk,
   packs,
   plainLayout,
   type Span,
@@ -41,7 +42,7 @@ export interface DraftClient {
   readonly map: ClusterMap;
   head(path: string, options: { readonly version: number }): Promise<Version | undefined>;
   put(path: string, content: Content, options: ObjectPutOptions): Promise<PutResult>;
-  readChunk(path: string, chunk: NamedChunk, read: ChunkRead): Promise<Uint8Array>;
+  readChunk(path: string, chunk: Piece, read: ChunkRead): Promise<Uint8Array>;
   chunkUpload(path: string, by: string): ChunkUpload;
 }
 
@@ -99,7 +100,7 @@ export class Draft {
       space,
       upload,
       sliceBytes,
-      usesRanges: !this.#isPlain && usesRanges(base?.version.sizeBytes ?? 0, this.#chunkSizeBytes),
+      usesRanges: !this.#isPlain && base !== undefined && usesRanges(base.version, this.#chunkSizeBytes),
       isEarly: !this.#isPlain,
       readChunk: (chunk, range) => client.readChunk(path, chunk, range),
     };
@@ -160,6 +161,31 @@ export class Draft {
     for (let index = this.#indexAt(offset) + 1; index < this.#blocks.length; index += 1) {
       const { start, chunk } = this.#blockAt(index);
       if (chunk !== undefined) yield { start, chunk };
+    }
+  }
+
+  /** Prepares a plain draft for a change of these bytes: where a large chunk has them, it is cut into ranges of ordinary size. */
+  cutOut(offset: number, sizeBytes: number): void {
+    const [end, stepBytes] = [offset + sizeBytes, this.#chunkSizeBytes];
+    for (const at of [offset, end - 1]) {
+      const index = this.#indexAt(at);
+      const block = this.#blocks[index];
+      const chunk = block?.chunk;
+      if (block === undefined || chunk === undefined || !isLargeChunk(chunk.sizeBytes, stepBytes) || isZeros(chunk)) continue;
+      if (at >= block.end || block.sizeBytes <= stepBytes || (offset <= block.start && block.end <= end)) continue;
+      const from = at - block.start - ((at - block.start) % stepBytes);
+      const bounds = [...new Set([0, from, Math.min(block.sizeBytes, from + stepBytes), block.sizeBytes])];
+      const parts = bounds.slice(1).map((to, place) => {
+        const start = bounds[place] ?? 0;
+        return new Block(
+          this.#blockPorts,
+          index % CHUNKS_MAX,
+          block.start + start,
+          to - start,
+          partOfPiece(chunk, start, to - start),
+        );
+      });
+      this.#blocks.splice(index, 1, ...parts);
     }
   }
 

@@ -125,8 +125,8 @@ function formatLeft(purged: PurgeOutcome, path: Path, uploads: boolean): readonl
   if (hasMoreSkipped) lines.push("more such buckets may have been skipped, because this list is full");
   if (skipped.length > 0) lines.push("to purge such a bucket, add --versioned BUCKET");
   if (lockedVersions > 0) lines.push(`kept: ${formatMany(lockedVersions, "locked version")}`);
-  lines.push(...ranged.map((file) => `kept: bytes that a mount has overwritten in ${typedName(file)}`));
-  if (ranged.length > 0) lines.push("to erase them, replace the file by a copy that `cp` has made on a mount, and purge again");
+  lines.push(...ranged.map((file) => `kept: bytes that were overwritten in place in ${typedName(file)}`));
+  if (ranged.length > 0) lines.push("to erase them, download the file, put it again, and purge again");
   if (unfinishedBytes > 0) {
     const advice = uploads
       ? ""
