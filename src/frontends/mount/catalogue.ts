@@ -71,7 +71,7 @@ export class Catalogue {
     return { names, next: more ? entries.at(-1)?.name.slice(prefix.length) : undefined };
   }
 
-  /** Like `list`. A page that has the whole directory also answers `mayBeDirectory`, because programs then look for more names. */
+  /** Like `list`. A page with the whole directory also answers `mayBeDirectory`, because programs then look for more names. */
   async listCurrent(place: Place, after: string, limit: number): Promise<NamesPage> {
     const askedMs = this.#runtime.clock.monotonicMs();
     const page = await this.list(place.path, after, limit);
