@@ -43,31 +43,6 @@ function patched(before, edits, sizeBytes) {
   return resized(sizeBytes ?? bytes.length);
 }
 
-test("a patch of a large chunk stores only an ordinary one", async () => {
-  const { client, until, read } = await made();
-  let expected = Buffer.from(someBytes(8 * CHUNK_BYTES, 1));
-  const upload = client.chunkUpload("/a", "");
-  const put = (index) =>
-    upload.put(index, 4 * CHUNK_BYTES, (bytes) => expected.copy(bytes, 0, index * bytes.length), { isEarly: false });
-  await until(upload.commit(await until(Promise.all([0, 1].map(put))), {}));
-  await until(upload.close());
-  const known = new Set((await read("/a")).chunks);
-  const newChunksAfter = async (...offsets) => {
-    const edits = offsets.map((offset) => ({ offset: offset * CHUNK_BYTES - 1, bytes: Buffer.from("<>") }));
-    expected = patched(expected, edits);
-    await until(client.patch("/a", edits));
-    const { bytes, version } = await read("/a");
-    expect(bytes).toEqual(expected);
-    const added = [...chunksOf(version)].filter(({ chunk }) => !known.has(chunk));
-    for (const { chunk } of added) known.add(chunk);
-    return added.map(({ sizeBytes }) => sizeBytes / CHUNK_BYTES);
-  };
-  expect(await newChunksAfter(1.5)).toEqual([1]);
-  expect(await newChunksAfter(4)).toEqual([1, 1]);
-  // Only a quarter of the first chunk would still be used, so that is copied.
-  expect(await newChunksAfter(0.5, 7.5)).toEqual([1, 1, 1]);
-});
-
 const SEEDS = process.env.SEED ? [Number(process.env.SEED)] : Array.from({ length: LONG ? 40 : 1 }, (_, index) => index + 1);
 
 test.each(SEEDS)("random patches do what they do to an array of bytes (SEED=%i)", async (seed) => {

@@ -149,7 +149,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
     "the slices of a changed chunk that were not written are stored as zeros",
     4,
     "client/files/draft-block.ts",
-    'this.#old ? "copied" : "zeros"',
+    'this.#hasOldBytes ? "copied" : "zeros"',
     '"zeros"',
   ),
   bug(

@@ -39,8 +39,6 @@ export interface PurgeOutcome extends PurgeCounts {
   readonly skipped: readonly Path[];
   /** Present if too many buckets were left alone to name them all. */
   readonly hasMoreSkipped?: true;
-  /** Some of the files whose current versions keep overwritten bytes on the disks. Present if there are any. */
-  readonly ranged?: readonly Path[];
   /** DataNodes that did not take part to the end. */
   readonly absent: readonly { readonly node: string; readonly why: string }[];
   /** DataNodes whose databases may still have the content of purged small files. */
@@ -141,10 +139,8 @@ async function purgeOnce(
   }
   const all = [...replies.values()];
   const unwiped = [...replies].flatMap(([node, { unwiped: why }]) => (why ? [{ node: nodeName(node), why }] : []));
-  const ranged = all.flatMap((reply) => reply.ranged ?? []).sort();
   return {
     ...sumOf(all),
-    ...(ranged.length > 0 && { ranged }),
     skipped: [...new Set(all.flatMap(({ skipped }) => skipped))].sort(),
     ...(all.some(({ hasMoreSkipped }) => hasMoreSkipped) && { hasMoreSkipped: true }),
     absent: [...absent].map(([node, why]) => ({ node: nodeName(node), why })),

@@ -9,7 +9,7 @@ import { checksumOf } from "../../core/base/checksum.ts";
 import type { ChunkId } from "../../core/base/ids.ts";
 import { CHUNKS_IN_FLIGHT, EXTENTS_MAX } from "../../core/limits.ts";
 import type { Random } from "../../core/ports.ts";
-import { chunkId, chunksFrom, type NamedChunk, partsOfId, type VersionExtents } from "../../core/wire/extents.ts";
+import { chunkId, chunksOf, type NamedChunk, partsOfId, type VersionExtents } from "../../core/wire/extents.ts";
 import type { Comparison } from "./chunk-stores.ts";
 import { SINGLE_COPY_FACTOR } from "./transfer-limits.ts";
 
@@ -45,8 +45,11 @@ export class ChunkChooser {
     this.#parts = parts;
     this.#upload = parts.unfinished?.upload ?? parts.random.hex(16);
     this.#isResuming = parts.unfinished?.isOld ?? false;
-    for (const { chunk, sizeBytes, checksum, startByte, used } of parts.current === undefined ? [] : chunksFrom(parts.current, 0))
-      if (used === undefined) this.#shareable.set(startByte, { chunk, sizeBytes, checksum });
+    let startByte = 0;
+    for (const chunk of parts.current === undefined ? [] : chunksOf(parts.current)) {
+      this.#shareable.set(startByte, chunk);
+      startByte += chunk.sizeBytes;
+    }
   }
 
   /** Chooses the id of one chunk. Must be called in index order, but several calls may be in flight. */

@@ -246,7 +246,7 @@ export class DownloadWindow<Pinned extends PinnedBytes> {
     const chunk = this.#nextChunk();
     const start = this.#plannedTo - chunk.startByte;
     const spanBytesMax = this.#parts.spanBytesMax?.(chunk, start) ?? chunk.sizeBytes;
-    const restBytes = Math.min(chunk.endByte - this.#plannedTo, end + 1 - this.#plannedTo, spanBytesMax);
+    const restBytes = Math.min(chunk.sizeBytes - start, end + 1 - this.#plannedTo, spanBytesMax);
     const isPrefetch = this.#spans.length > 0;
     if (this.#wantsWhole(chunk, restBytes) && memory.takeSpare(chunk.sizeBytes + LARGE_PIECE_BYTES)) {
       this.#fetch(chunk, start, restBytes, chunk.sizeBytes + LARGE_PIECE_BYTES);
@@ -294,8 +294,8 @@ export class DownloadWindow<Pinned extends PinnedBytes> {
 
   /** The chunk that holds the byte at #plannedTo. */
   #nextChunk(): PlacedChunk {
-    this.#chunks = this.#chunks.filter(({ endByte }) => endByte > this.#sentTo);
-    const known = this.#chunks.find(({ endByte }) => endByte > this.#plannedTo);
+    this.#chunks = this.#chunks.filter(({ startByte, sizeBytes }) => startByte + sizeBytes > this.#sentTo);
+    const known = this.#chunks.find(({ startByte, sizeBytes }) => startByte + sizeBytes > this.#plannedTo);
     if (known !== undefined) return known;
     const { value: chunk } = this.#parts.chunks.next();
     assert(chunk !== undefined, "the chunks of a download cover its range");

@@ -17,7 +17,7 @@ import type { OnCached } from "../../core/erasure/read-stripe.ts";
 import { RETRY_BASE_MS, RETRY_MAX_MS, TRANSFER_BUFFER_BYTES_MAX, UNAVAILABLE_TIMEOUT_MS } from "../../core/limits.ts";
 import type { CachedChunk, CacheUse, PinChunk, PinnedBytes } from "../../core/ports.ts";
 import { EventQueue } from "../../core/routing/event-queue.ts";
-import { chunksFrom, type NamedChunk, type Piece } from "../../core/wire/extents.ts";
+import { chunksFrom, type NamedChunk } from "../../core/wire/extents.ts";
 import type { Version } from "../../core/wire/generated/messages.ts";
 import type { CallerCache } from "./chunk-cache.ts";
 import { CHUNK_HEDGE_MS } from "./chunk-stores.ts";
@@ -117,12 +117,6 @@ export async function* download<Pinned extends PinnedBytes = never>(
 export function readChunk(ports: DownloadPorts, path: Path, chunk: NamedChunk, read?: ChunkRead): Promise<Uint8Array> {
   const wanted = { ...chunk, start: 0, end: chunk.sizeBytes - 1, ...read, owner: path, what: `chunk ${chunk.chunk} of ${path}` };
   return getChunk(ports, wanted, NEVER_ABORTED, undefined);
-}
-
-/** The bytes of a chunk that a version uses. @throws QdfsError as `download` */
-export function readPiece(ports: DownloadPorts, path: Path, piece: Piece): Promise<Uint8Array> {
-  const { used } = piece;
-  return readChunk(ports, path, piece, used && { start: used.start, end: used.start + used.sizeBytes - 1, isIsolated: true });
 }
 
 /**

@@ -3,9 +3,9 @@
 import { codeOf, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { refuseSealed } from "../../core/register/sealed.ts";
-import { chunksFrom, usedBytesOf } from "../../core/wire/extents.ts";
+import { chunkAt } from "../../core/wire/extents.ts";
 import type { Version } from "../../core/wire/generated/messages.ts";
-import { readPiece } from "../chunks/download.ts";
+import { readChunk } from "../chunks/download.ts";
 import type { FileChunk, FileVersion, OperationOptions } from "../types.ts";
 import { find, type GetPorts } from "./get.ts";
 
@@ -22,9 +22,9 @@ export async function readChunkAt(
   if (!Number.isSafeInteger(offset) || offset < 0 || offset >= sizeBytes)
     throw new QdfsError("BAD_USAGE", `offset ${offset} is not within ${path}@${version.version}, which has ${sizeBytes} bytes`);
   // A version that has been through JSON has no usable extents.
-  const [known] = extents[0]?.checksums instanceof Uint8Array ? chunksFrom({ extents, sizeBytes }, offset) : [];
+  const known = extents[0]?.checksums instanceof Uint8Array ? chunkAt({ extents, sizeBytes }, offset) : undefined;
   try {
-    if (known !== undefined) return { offset: known.endByte - usedBytesOf(known), bytes: await readPiece(ports, path, known) };
+    if (known !== undefined) return { offset: known.startByte, bytes: await readChunk(ports, path, known.chunk) };
   } catch (error) {
     if (codeOf(error) === "CORRUPT") await findSame(ports, path, version, options);
     throw error;

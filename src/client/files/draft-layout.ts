@@ -3,22 +3,17 @@
  *
  * A chunk is stored whole or not at all, so small chunks make small changes cheap. But every chunk and extent makes the head
  * larger, and the head must hold the file's history, too. The rules are:
- * * A change stores the *slices* of 128 KiB that it touches. In a large file or chunk, the bytes between them stay where they
- *   are, as *ranges*, and nearby slices share one new chunk. Elsewhere they are copied as slices, so that they are copied once.
- * * A chunk of which less than half is still used is given up, and its ranges are copied.
+ * * A chunk that is changed in part is cut into *slices* of 128 KiB. Later changes store only their slices. A larger chunk is
+ *   cut only at the changed slices.
  * * Appended bytes are merged with the chunks before them once these are not much larger. So a log ends in a few short chunks.
  * * A hole names chunks of zeros, whose sizes are powers of two. The largest one grows with the file's holes.
  * * If the version would take more than its share of the head, neighbouring chunks are merged again.
  */
 import { CHECKSUM_BYTES } from "../../core/base/checksum.ts";
 import { CHUNK_BYTES_MAX, CHUNKS_MAX, EXTENT_BYTES, EXTENTS_MAX, KIB } from "../../core/limits.ts";
-import { chunkId, type Piece, partsOfId, type VersionExtents } from "../../core/wire/extents.ts";
+import { chunkId, type NamedChunk, partsOfId } from "../../core/wire/extents.ts";
 
 const SLICES_PER_CHUNK = 32;
-/** Ranges leave overwritten bytes on the disks. So only files of this many chunks get them, and large chunks. */
-const RANGED_FILE_CHUNKS = 8;
-/** Slices share a chunk only within this many chunks of the file, so that a sequential reader fetches the shared chunk once. */
-const PACK_REACH_CHUNKS = 4;
 /** The last chunk of an appended file absorbs the previous chunk if that is at most this many times as large. */
 const TAIL_RATIO = 4;
 /** A file that grows by appends ends in at most this many short chunks. */
@@ -42,7 +37,7 @@ export interface Span {
    * `zeros`: it is a hole.
    */
   readonly kind: "kept" | "written" | "copied" | "zeros";
-  readonly chunk?: Piece;
+  readonly chunk?: NamedChunk;
 }
 
 export interface LayoutRules {
@@ -60,28 +55,13 @@ export function sliceBytesOf(chunkSizeBytes: number): number {
   return Math.ceil(chunkSizeBytes / SLICES_PER_CHUNK);
 }
 
-/** Whether a change of this version leaves ranges. */
-export function usesRanges({ sizeBytes, extents }: VersionExtents, chunkSizeBytes: number): boolean {
-  if (sizeBytes >= RANGED_FILE_CHUNKS * chunkSizeBytes) return true;
-  return extents.some((extent) => isLargeChunk(Math.min(extent.chunkSizeBytes, sizeBytes), chunkSizeBytes));
-}
-
-/** Whether a chunk is too large to be stored again for a small change. */
-export function isLargeChunk(sizeBytes: number, chunkSizeBytes: number): boolean {
-  return sizeBytes > 2 * chunkSizeBytes;
-}
-
-/**
- * Joins the neighbouring slices of one chunk that have the same kind, unless short chunks are needed to make later changes cheap.
- * They are not if the chunk leaves ranges, and a chunk above the ordinary size would make too many.
- */
-export function joinSlices(slices: readonly Span[]): readonly Span[] {
-  const hasRanges = slices.some(({ kind }) => kind === "kept");
-  if (!hasRanges && slices.length <= SLICES_PER_CHUNK) return slices;
+/** In a chunk above the ordinary size, neighbouring slices that are unchanged stay together. */
+export function fewerSlices(slices: readonly Span[]): readonly Span[] {
+  if (slices.length <= SLICES_PER_CHUNK) return slices;
   const spans: Span[] = [];
   for (const slice of slices) {
     const last = spans.at(-1);
-    if (last?.kind !== slice.kind || (slice.kind === "written" && !hasRanges)) spans.push(slice);
+    if (slice.kind === "written" || last?.kind !== slice.kind) spans.push(slice);
     else spans.splice(-1, 1, { ...last, sizeBytes: last.sizeBytes + slice.sizeBytes });
   }
   return spans;
@@ -113,53 +93,16 @@ export function compactLayout(spans: readonly Span[], rules: LayoutRules): reado
     return excessBytes > 0 ? excessBytes + Math.min(SPARE_HEAD_BYTES, headBytesMax / 8) : 0;
   });
   // Use chunks above the normal size only if the version would otherwise exceed CHUNKS_MAX or EXTENTS_MAX.
-  layout = mergeWhile(layout, largestChunkOf(chunkSizeBytes), 0, (chunks, extents) =>
+  return mergeWhile(layout, largestChunkOf(chunkSizeBytes), 0, (chunks, extents) =>
     Math.max((chunks - CHUNKS_MAX) * CHECKSUM_BYTES, (extents + SPARE_EXTENTS - EXTENTS_MAX) * EXTENT_BYTES),
   );
-  return withoutSparseChunks(layout);
-}
-
-/** Copies the ranges of each chunk that is less than half used. So a version takes at most twice its size on a disk. */
-export function withoutSparseChunks(layout: readonly Span[]): readonly Span[] {
-  const ranges = Map.groupBy(layout, ({ chunk }) => chunk?.used && chunk.chunk);
-  const usedBytes = new Map([...ranges].map(([id, spans]) => [id, bytesIn(spans)]));
-  return layout.map((span) => {
-    const { start, sizeBytes, chunk } = span;
-    return chunk?.used && 2 * (usedBytes.get(chunk.chunk) ?? 0) < chunk.sizeBytes ? { start, sizeBytes, kind: "copied" } : span;
-  });
-}
-
-/**
- * Groups the spans that have to be stored, with their places in the layout, into chunks. A span next to another new one gets a
- * chunk of its own, because consecutive ids may make one extent of both.
- */
-export function packs(unsent: readonly (readonly [index: number, span: Span])[], chunkSizeBytes: number): readonly Pack[] {
-  const result: Pack[] = [];
-  let open: Span[] = [];
-  for (const [at, [index, span]] of unsent.entries()) {
-    const isAlone = unsent[at - 1]?.[0] !== index - 1 && unsent[at + 1]?.[0] !== index + 1;
-    const isNear = open[0] !== undefined && span.start - open[0].start < PACK_REACH_CHUNKS * chunkSizeBytes;
-    if (!isAlone || span.sizeBytes > chunkSizeBytes / 4) result.push({ index, spans: [span] });
-    else if (isNear && bytesIn(open) + span.sizeBytes <= chunkSizeBytes) open.push(span);
-    else {
-      open = [span];
-      result.push({ index, spans: open });
-    }
-  }
-  return result;
-}
-
-/** The spans that one new chunk holds, and the index in its id. */
-export interface Pack {
-  readonly index: number;
-  readonly spans: readonly Span[];
 }
 
 function joined(spans: readonly Span[]): Span {
   return { start: spans[0]?.start ?? 0, sizeBytes: bytesIn(spans), kind: "written" };
 }
 
-export function bytesIn(spans: readonly Span[]): number {
+function bytesIn(spans: readonly Span[]): number {
   return spans.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
 }
 
@@ -289,7 +232,7 @@ function extentBeginnings(layout: readonly Span[]): readonly boolean[] {
 }
 
 function isNamedAfter(span: Span, before: Span): boolean {
-  if (span.kind === "zeros" || before.kind === "zeros" || span.chunk?.used || before.chunk?.used) return false;
+  if (span.kind === "zeros" || before.kind === "zeros") return false;
   if (before.chunk === undefined) return span.chunk === undefined;
   const { upload, index } = partsOfId(before.chunk.chunk);
   return span.chunk?.chunk === chunkId(upload, index + 1);

@@ -14,7 +14,7 @@ import type { Clock } from "../../core/ports.ts";
 import { isInline } from "../../core/register/head.ts";
 import { extentsBytesMax } from "../../core/register/history-room.ts";
 import { refuseSealed } from "../../core/register/sealed.ts";
-import { chunksFrom, extentsBytes, type NamedChunk, type Piece, partOfPiece, usedBytesOf } from "../../core/wire/extents.ts";
+import { chunksOf, extentsBytes, type NamedChunk } from "../../core/wire/extents.ts";
 import type { ClusterMap, Version } from "../../core/wire/generated/messages.ts";
 import type { ChunkRead } from "../chunks/download.ts";
 import { isZeros } from "../chunks/zeros.ts";
@@ -22,18 +22,7 @@ import type { ObjectPutOptions } from "../objects.ts";
 import type { Content, PutResult } from "../types.ts";
 import type { ChunkUpload } from "./chunk-upload.ts";
 import { Block, type BlockPorts } from "./draft-block.ts";
-import {
-  bytesIn,
-  compactLayout,
-  holeBytesMaxOf,
-  isLargeChunk,
-  packs,
-  plainLayout,
-  type Span,
-  sliceBytesOf,
-  usesRanges,
-  withoutSparseChunks,
-} from "./draft-layout.ts";
+import { compactLayout, holeBytesMaxOf, plainLayout, type Span, sliceBytesOf } from "./draft-layout.ts";
 import type { DraftSpace } from "./draft-space.ts";
 import { newVersion } from "./new-version.ts";
 
@@ -42,7 +31,7 @@ export interface DraftClient {
   readonly map: ClusterMap;
   head(path: string, options: { readonly version: number }): Promise<Version | undefined>;
   put(path: string, content: Content, options: ObjectPutOptions): Promise<PutResult>;
-  readChunk(path: string, chunk: Piece, read: ChunkRead): Promise<Uint8Array>;
+  readChunk(path: string, chunk: NamedChunk, read: ChunkRead): Promise<Uint8Array>;
   chunkUpload(path: string, by: string): ChunkUpload;
 }
 
@@ -81,7 +70,7 @@ export class Draft {
   /** The chunks of zeros that the file owns, by their size. */
   readonly #zeros = new Map<number, NamedChunk>();
   /** Chunks that a failed commit has already stored, keyed by start and size. Cleared by the next change. */
-  readonly #sent = new Map<string, Piece>();
+  readonly #sent = new Map<string, NamedChunk>();
   #isClosed = false;
   /** The content of the base, if it is inline. */
   readonly inline: Uint8Array | undefined;
@@ -100,7 +89,6 @@ export class Draft {
       space,
       upload,
       sliceBytes,
-      usesRanges: !this.#isPlain && base !== undefined && usesRanges(base.version, this.#chunkSizeBytes),
       isEarly: !this.#isPlain,
       readChunk: (chunk, range) => client.readChunk(path, chunk, range),
     };
@@ -108,16 +96,15 @@ export class Draft {
     this.inline = base?.inline;
     if (base === undefined || base.version.sizeBytes === 0) return;
     if (base.inline !== undefined) this.#blocks.push(this.#newBlock(base.inline));
-    else
-      for (const { index: _, startByte: _start, endByte: _end, ...piece } of chunksFrom(base.version, 0)) this.#addChunk(piece);
+    else for (const chunk of chunksOf(base.version)) this.#addChunk(chunk);
     assert(this.sizeBytes === base.version.sizeBytes, "a small version comes with its content");
   }
 
   /** Only a plain draft appends to a stored chunk, which stores all of it again. Neighbouring chunks of zeros make one hole. */
-  #addChunk(chunk: Piece): void {
-    if (this.#isPlain || chunk.used || !isZeros(chunk)) {
-      const mayGrow = this.#isPlain && this.sizeBytes + usedBytesOf(chunk) === this.#base?.sizeBytes;
-      const capacityBytes = Math.max(usedBytesOf(chunk), mayGrow ? this.#chunkSizeBytes : 0);
+  #addChunk(chunk: NamedChunk): void {
+    if (this.#isPlain || !isZeros(chunk)) {
+      const mayGrow = this.#isPlain && this.sizeBytes + chunk.sizeBytes === this.#base?.sizeBytes;
+      const capacityBytes = Math.max(chunk.sizeBytes, mayGrow ? this.#chunkSizeBytes : 0);
       this.#blocks.push(new Block(this.#blockPorts, this.#blocks.length, this.sizeBytes, capacityBytes, chunk));
       return;
     }
@@ -133,10 +120,7 @@ export class Draft {
 
   /** Whether this range can be read without the cluster. */
   isLocal(offset: number, sizeBytes: number): boolean {
-    const end = offset + sizeBytes;
-    return this.#within(offset, end).every((block) =>
-      block.isLocal(Math.max(0, offset - block.start), Math.min(block.sizeBytes, end - block.start)),
-    );
+    return this.#within(offset, offset + sizeBytes).every(({ isLocal }) => isLocal);
   }
 
   /**
@@ -164,33 +148,8 @@ export class Draft {
     }
   }
 
-  /** Prepares a plain draft for a change of these bytes: where a large chunk has them, it is cut into ranges of ordinary size. */
-  cutOut(offset: number, sizeBytes: number): void {
-    const [end, stepBytes] = [offset + sizeBytes, this.#chunkSizeBytes];
-    for (const at of [offset, end - 1]) {
-      const index = this.#indexAt(at);
-      const block = this.#blocks[index];
-      const chunk = block?.chunk;
-      if (block === undefined || chunk === undefined || !isLargeChunk(chunk.sizeBytes, stepBytes) || isZeros(chunk)) continue;
-      if (at >= block.end || block.sizeBytes <= stepBytes || (offset <= block.start && block.end <= end)) continue;
-      const from = at - block.start - ((at - block.start) % stepBytes);
-      const bounds = [...new Set([0, from, Math.min(block.sizeBytes, from + stepBytes), block.sizeBytes])];
-      const parts = bounds.slice(1).map((to, place) => {
-        const start = bounds[place] ?? 0;
-        return new Block(
-          this.#blockPorts,
-          index % CHUNKS_MAX,
-          block.start + start,
-          to - start,
-          partOfPiece(chunk, start, to - start),
-        );
-      });
-      this.#blocks.splice(index, 1, ...parts);
-    }
-  }
-
   /** The chunk of a plain draft that holds `offset`, or will after an append. It can grow up to `end`. */
-  chunkAt(offset: number): { index: number; start: number; end: number; stored?: Piece | undefined } {
+  chunkAt(offset: number): { index: number; start: number; end: number; stored?: NamedChunk | undefined } {
     const index = this.#indexAt(offset);
     const { start = 0, capacityBytes = this.#chunkSizeBytes, chunk } = this.#blocks[index] ?? {};
     const added = Math.max(0, Math.ceil((offset + 1 - start - capacityBytes) / this.#chunkSizeBytes));
@@ -269,9 +228,9 @@ export class Draft {
   }
 
   /** Stores what has changed, and returns all chunks of the new version. The changes stay in the spool, in case that fails. */
-  async storeChunks(): Promise<readonly Piece[]> {
+  async storeChunks(): Promise<readonly NamedChunk[]> {
     await Promise.allSettled(this.#blocks.flatMap(({ uploading }) => uploading ?? [])); // what they have not stored is sent again
-    if (this.#isPlain) return await this.#store(withoutSparseChunks(this.#blocks.flatMap((block) => block.spans(false))));
+    if (this.#isPlain) return await this.#store(this.#blocks.flatMap((block) => block.spans(false)));
     const base = this.#base;
     const rules = {
       chunkSizeBytes: this.#chunkSizeBytes,
@@ -290,18 +249,15 @@ export class Draft {
     }
   }
 
-  async #store(layout: readonly Span[]): Promise<readonly Piece[]> {
+  async #store(layout: readonly Span[]): Promise<readonly NamedChunk[]> {
     const { upload } = this.#blockPorts;
     for (const { kind, sizeBytes } of layout)
       if (kind === "zeros" && !this.#zeros.has(sizeBytes)) this.#zeros.set(sizeBytes, await upload.putZeros(sizeBytes));
-    const stored = ({ kind, start, sizeBytes, chunk }: Span): Piece | undefined =>
+    const stored = ({ kind, start, sizeBytes, chunk }: Span): NamedChunk | undefined =>
       chunk ?? (kind === "zeros" ? this.#zeros.get(sizeBytes) : this.#sent.get(`${start} ${sizeBytes}`));
     const unsent = [...layout.entries()].filter(([, span]) => stored(span) === undefined);
-    const chunks = this.#blockPorts.usesRanges
-      ? packs(unsent, this.#chunkSizeBytes)
-      : unsent.map(([index, span]) => ({ index, spans: [span] }));
-    await forEachConcurrently(chunks, UPLOADS_MAX, async ({ index, spans }) => {
-      const pieces = (await Promise.all(spans.map(({ start, sizeBytes }) => this.read(start, sizeBytes)))).flat();
+    await forEachConcurrently(unsent, UPLOADS_MAX, async ([index, { start, sizeBytes }]) => {
+      const pieces = await this.read(start, sizeBytes);
       const fill = (buffer: Uint8Array): void => {
         let at = 0;
         for (const piece of pieces) {
@@ -309,12 +265,7 @@ export class Draft {
           at += piece.length;
         }
       };
-      const chunk = await upload.put(index, bytesIn(spans), fill, { isEarly: false });
-      let offset = 0;
-      for (const { start, sizeBytes } of spans) {
-        this.#sent.set(`${start} ${sizeBytes}`, partOfPiece(chunk, offset, sizeBytes));
-        offset += sizeBytes;
-      }
+      this.#sent.set(`${start} ${sizeBytes}`, await upload.put(index, sizeBytes, fill, { isEarly: false }));
     });
     return layout.map((span) => {
       const chunk = stored(span);

@@ -8,7 +8,6 @@ import type { Path } from "../../core/base/ids.ts";
 import { isMarker } from "../../core/base/register-name.ts";
 import { RACE_ATTEMPTS_MAX } from "../../core/limits.ts";
 import { fileIdOf } from "../../core/register/file-id.ts";
-import { chunksFrom, piecesKey } from "../../core/wire/extents.ts";
 import type { Version } from "../../core/wire/generated/messages.ts";
 import { IF_ABSENT, ifCurrent, isSameVersion, type MoveSteps, unlessRaceLost } from "./rename-steps.ts";
 import { versionsOf } from "./versions.ts";
@@ -116,6 +115,8 @@ export class EntryMove {
 
 /** The same file with the same content. A version that was assembled from parts has no checksum, but its chunks have. */
 function holdsTheSame(a: Version, b: Version): boolean {
-  const pieces = (version: Version) => piecesKey(chunksFrom(version, 0));
-  return fileIdOf(a) === fileIdOf(b) && a.sizeBytes === b.sizeBytes && a.checksum === b.checksum && pieces(a) === pieces(b);
+  const chunkSums = ({ extents }: Version) => Buffer.concat(extents.map(({ checksums }) => checksums));
+  return (
+    fileIdOf(a) === fileIdOf(b) && a.sizeBytes === b.sizeBytes && a.checksum === b.checksum && chunkSums(a).equals(chunkSums(b))
+  );
 }

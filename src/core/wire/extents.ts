@@ -1,6 +1,4 @@
 /** The bytes of a version as a list of extents, each from an upload of its own. */
-
-import { sumBy } from "../base/arithmetic.ts";
 import { CHECKSUM_BYTES, formatChecksum, parseChecksum } from "../base/checksum.ts";
 import type { ChunkId } from "../base/ids.ts";
 import { CHUNK_BYTES_MAX, CHUNKS_MAX, EXTENT_BYTES, EXTENTS_MAX } from "../limits.ts";
@@ -10,22 +8,6 @@ export interface NamedChunk {
   readonly chunk: ChunkId;
   readonly sizeBytes: number;
   readonly checksum: string;
-}
-
-/** A chunk as a piece of a version's content. Servers store, repair and collect the whole chunk, however much of it is used. */
-export interface Piece extends NamedChunk {
-  /** The bytes of the chunk that belong to the content, unless all do. */
-  readonly used?: { readonly start: number; readonly sizeBytes: number } | undefined;
-}
-
-export function usedBytesOf({ used, sizeBytes }: Piece): number {
-  return used?.sizeBytes ?? sizeBytes;
-}
-
-/** A range of the bytes that a piece has. */
-export function partOfPiece({ chunk, sizeBytes, checksum, used }: Piece, start: number, partBytes: number): Piece {
-  const whole = { chunk, sizeBytes, checksum };
-  return partBytes === sizeBytes ? whole : { ...whole, used: { start: (used?.start ?? 0) + start, sizeBytes: partBytes } };
 }
 
 export type VersionExtents = Pick<Version, "extents" | "sizeBytes">;
@@ -60,22 +42,18 @@ export function sizedExtents({ extents, sizeBytes }: VersionExtents): readonly E
 }
 
 /** Chunk `index` of the upload, if the extent has it. `extent` must be sized. */
-export function chunkIn(extent: Extent, index: number): NamedChunk | undefined {
-  const { upload, chunkSizeBytes, checksums, first, sizeBytes, rangeEnd } = extent;
+export function chunkIn({ upload, chunkSizeBytes, checksums, first, sizeBytes }: Extent, index: number): NamedChunk | undefined {
   const at = index - first;
   if (at < 0 || (at + 1) * CHECKSUM_BYTES > checksums.length) return undefined;
   const sums = new DataView(checksums.buffer, checksums.byteOffset, checksums.byteLength);
   return {
     chunk: chunkId(upload, index),
-    sizeBytes: rangeEnd ? chunkSizeBytes : Math.min(chunkSizeBytes, sizeBytes - at * chunkSizeBytes),
+    sizeBytes: Math.min(chunkSizeBytes, sizeBytes - at * chunkSizeBytes),
     checksum: formatChecksum(sums.getBigUint64(at * CHECKSUM_BYTES)),
   };
 }
 
-/**
- * The whole chunks that a version names; none if its content is inline. They are worked out one by one: a file can have 32,768.
- * To read the content, use `chunksFrom`.
- */
+/** The chunks of a version, in order; none if its content is inline. They are worked out one by one: a file can have 32,768. */
 export function* chunksOf(version: VersionExtents): Generator<NamedChunk, undefined> {
   for (const extent of sizedExtents(version)) {
     for (let index = extent.first; ; index += 1) {
@@ -86,35 +64,40 @@ export function* chunksOf(version: VersionExtents): Generator<NamedChunk, undefi
   }
 }
 
-/** A piece with its number and its place in a version. */
-export interface PlacedChunk extends Piece {
+/** A chunk with its number and its offset in a version. */
+export interface PlacedChunk extends NamedChunk {
   readonly index: number;
-  /** The offset in the version at which the chunk would begin if all of it were used. */
   readonly startByte: number;
-  /** The offset at which the next piece begins. */
-  readonly endByte: number;
 }
 
 /** The chunks of a version in order, beginning with the one that holds the byte at `offset`. Earlier ones are not worked out. */
 export function* chunksFrom({ extents, sizeBytes }: VersionExtents, offset: number): Generator<PlacedChunk, undefined> {
   let [index, startByte] = [0, 0];
   for (const extent of extents) {
-    const { chunkSizeBytes, checksums, first, rangeEnd } = extent;
+    const { chunkSizeBytes, checksums, first } = extent;
     const ownBytes = extent.sizeBytes || sizeBytes - startByte;
     if (offset < startByte + ownBytes) {
       const sized = { ...extent, sizeBytes: ownBytes };
       for (let at = Math.floor(Math.max(offset - startByte, 0) / chunkSizeBytes); ; at += 1) {
         const chunk = chunkIn(sized, first + at);
         if (chunk === undefined) break;
-        const used = rangeEnd ? { start: rangeEnd - ownBytes, sizeBytes: ownBytes } : undefined;
-        const from = startByte + at * chunkSizeBytes;
-        const endByte = from + (used ?? chunk).sizeBytes;
-        yield { ...chunk, ...(used && { used }), index: index + at, startByte: from - (used?.start ?? 0), endByte };
+        yield { ...chunk, index: index + at, startByte: startByte + at * chunkSizeBytes };
       }
     }
     index += checksums.length / CHECKSUM_BYTES;
     startByte += ownBytes;
   }
+}
+
+/** The chunk that holds the byte at `offset`, and where it begins. Undefined beyond the end, and if the content is inline. */
+export function chunkAt(
+  version: VersionExtents,
+  offset: number,
+): { readonly chunk: NamedChunk; readonly startByte: number } | undefined {
+  const [found] = chunksFrom(version, offset);
+  if (found === undefined) return undefined;
+  const { index: _, startByte, ...chunk } = found;
+  return { chunk, startByte };
 }
 
 /** A range of a version as content of its own. Undefined unless the range consists of whole chunks of one extent. */
@@ -128,7 +111,7 @@ export function sliceOf(version: VersionExtents, startByte: number, sizeBytes: n
     const { upload, chunkSizeBytes, first } = extent;
     const end = start + sizeBytes;
     const endsWithChunk = end === extent.sizeBytes || (end < extent.sizeBytes && end % chunkSizeBytes === 0);
-    if (extent.rangeEnd || sizeBytes === 0 || start % chunkSizeBytes !== 0 || !endsWithChunk) return undefined;
+    if (sizeBytes === 0 || start % chunkSizeBytes !== 0 || !endsWithChunk) return undefined;
     const [from, to] = [start / chunkSizeBytes, Math.ceil(end / chunkSizeBytes)];
     const checksums = extent.checksums.subarray(from * CHECKSUM_BYTES, to * CHECKSUM_BYTES);
     return { sizeBytes, extents: [{ upload, chunkSizeBytes, checksums, first: first + from, sizeBytes: 0 }] };
@@ -140,40 +123,24 @@ export function sliceOf(version: VersionExtents, startByte: number, sizeBytes: n
  * The extents of a version with these chunks, in order. They may have any sizes. A one-chunk extent records the larger of its
  * size and `chunkSizeBytes` as its chunk size.
  */
-export function extentsOf(chunks: readonly Piece[], chunkSizeBytes: number): readonly Extent[] {
-  const runs: {
-    upload: string;
-    first: number;
-    checksums: string[];
-    fullBytes: number;
-    sizeBytes: number;
-    used: Piece["used"];
-  }[] = [];
-  for (const { chunk, checksum, sizeBytes, used } of chunks) {
+export function extentsOf(chunks: readonly NamedChunk[], chunkSizeBytes: number): readonly Extent[] {
+  const runs: { upload: string; first: number; checksums: string[]; fullBytes: number; sizeBytes: number }[] = [];
+  for (const { chunk, checksum, sizeBytes } of chunks) {
     const { upload, index } = partsOfId(chunk);
     const last = runs.at(-1);
-    const follows = last?.upload === upload && last.first + last.checksums.length === index && !last.used && !used;
+    const follows = last?.upload === upload && last.first + last.checksums.length === index;
     // Only the last chunk of an extent may be shorter than the first.
     if (follows && last.sizeBytes === last.checksums.length * last.fullBytes && sizeBytes <= last.fullBytes) {
       last.checksums.push(checksum);
       last.sizeBytes += sizeBytes;
-    } else
-      runs.push({
-        upload,
-        first: index,
-        checksums: [checksum],
-        fullBytes: sizeBytes,
-        sizeBytes: used?.sizeBytes ?? sizeBytes,
-        used,
-      });
+    } else runs.push({ upload, first: index, checksums: [checksum], fullBytes: sizeBytes, sizeBytes });
   }
-  return runs.map(({ upload, first, checksums, fullBytes, sizeBytes, used }, at) => ({
+  return runs.map(({ upload, first, checksums, fullBytes, sizeBytes }, at) => ({
     upload,
-    chunkSizeBytes: checksums.length > 1 || used ? fullBytes : Math.max(fullBytes, chunkSizeBytes),
+    chunkSizeBytes: checksums.length > 1 ? fullBytes : Math.max(fullBytes, chunkSizeBytes),
     checksums: checksumBytes(checksums),
     first,
     sizeBytes: at === runs.length - 1 ? 0 : sizeBytes,
-    ...(used && { rangeEnd: used.start + used.sizeBytes }),
   }));
 }
 
@@ -188,18 +155,6 @@ export function chunkCountOf({ extents }: Pick<Version, "extents">): number {
   return extents.reduce((sum, { checksums }) => sum + checksums.length / CHECKSUM_BYTES, 0);
 }
 
-/** Whether the chunks of a version have bytes that are not part of its content. */
-export function hasUnusedBytes(version: VersionExtents): boolean {
-  if (!version.extents.some(({ rangeEnd }) => rangeEnd)) return false;
-  const byChunk = Map.groupBy(chunksFrom(version, 0), ({ chunk }) => chunk);
-  return byChunk.values().some((pieces) => sumBy(pieces, usedBytesOf) < (pieces[0]?.sizeBytes ?? 0));
-}
-
-/** Text that is equal only for versions whose pieces have the same bytes. Content without a checksum is compared by it. */
-export function piecesKey(pieces: Iterable<Piece>): string {
-  return Array.from(pieces, ({ checksum, used }) => (used ? `${checksum}@${used.start}+${used.sizeBytes}` : checksum)).join("");
-}
-
 /** Approximate encoded size. */
 export function extentsBytes(extents: readonly Extent[]): number {
   return extents.reduce((sum, { checksums }) => sum + EXTENT_BYTES + checksums.length, 0);
@@ -207,13 +162,12 @@ export function extentsBytes(extents: readonly Extent[]): number {
 
 /** Copies extents out of a decoded batch (codec.ts), so that they do not keep all of it in memory. */
 export function plainExtents(extents: readonly Extent[]): readonly Extent[] {
-  return extents.map(({ upload, chunkSizeBytes, checksums, first, sizeBytes, rangeEnd }) => ({
+  return extents.map(({ upload, chunkSizeBytes, checksums, first, sizeBytes }) => ({
     upload,
     chunkSizeBytes,
     checksums: new Uint8Array(checksums),
     first,
     sizeBytes,
-    ...(rangeEnd && { rangeEnd }),
   }));
 }
 
@@ -233,11 +187,10 @@ export function validateExtents({ extents, sizeBytes }: VersionExtents): string 
   return undefined;
 }
 
-function validateExtent({ upload, chunkSizeBytes, checksums, rangeEnd }: Extent, sizeBytes: number): string | undefined {
+function validateExtent({ upload, chunkSizeBytes, checksums }: Extent, sizeBytes: number): string | undefined {
   const chunkCount = checksums.length / CHECKSUM_BYTES;
   if (!/^[0-9a-f]{16}$/.test(upload)) return "an upload has 16 hex digits";
   if (!Number.isInteger(chunkCount) || chunkCount < 1) return "a bad number of chunks";
   if (chunkSizeBytes > CHUNK_BYTES_MAX) return `chunks of ${chunkSizeBytes} bytes`;
-  if (rangeEnd && (rangeEnd < sizeBytes || rangeEnd > chunkSizeBytes)) return "a range is not within its chunk";
   return chunkCount === Math.ceil(sizeBytes / chunkSizeBytes) ? undefined : "the chunks do not add up to the size";
 }

@@ -4,10 +4,7 @@ import type { PurgeReply, PurgeRequest } from "./generated/messages.ts";
 /** What a purge deletes. */
 export type PurgeScope = Omit<PurgeRequest, "id" | "step" | "absent">;
 
-export type PurgeCounts = Omit<
-  PurgeReply,
-  "done" | "skipped" | "hasMoreSkipped" | "causes" | "mayHaveOldNames" | "unwiped" | "ranged"
->;
+export type PurgeCounts = Omit<PurgeReply, "done" | "skipped" | "hasMoreSkipped" | "causes" | "mayHaveOldNames" | "unwiped">;
 
 export const NOTHING_PURGED: PurgeCounts = {
   trashFiles: 0,

@@ -3,7 +3,7 @@ import { afterEach, beforeAll, expect, mock, spyOn, test } from "bun:test";
 import { MemoryChunkFiles } from "../../../src/adapters/storage/memory/memory-chunk-files.ts";
 import { ChunkStores } from "../../../src/client/chunks/chunk-stores.ts";
 import type { Client } from "../../../src/client/client.ts";
-import { joinSlices } from "../../../src/client/files/draft-layout.ts";
+import { fewerSlices } from "../../../src/client/files/draft-layout.ts";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { codedBytesMin, directCodeFor } from "../../../src/core/cluster/capacity/storage.ts";
 import { encodeStripe } from "../../../src/core/erasure/encode-stripe.ts";
@@ -139,8 +139,8 @@ test("a stripe is invalid unless it has a checksum for each of its few sections"
 test("an edit of a large chunk stores fewer new chunks than an edit of an ordinary one", () => {
   const slices = (count) =>
     Array.from({ length: count }, (_, at) => ({ start: at, sizeBytes: 1, kind: at === 41 % count ? "written" : "copied" }));
-  expect(joinSlices(slices(32))).toEqual(slices(32));
-  const spans = joinSlices(slices(128));
+  expect(fewerSlices(slices(32))).toEqual(slices(32));
+  const spans = fewerSlices(slices(128));
   expect(spans.map(({ sizeBytes }) => sizeBytes)).toEqual([41, 1, 86]);
   expect(spans.filter(({ kind }) => kind === "written")).toEqual([{ start: 41, sizeBytes: 1, kind: "written" }]);
 });

@@ -8,22 +8,19 @@ import { newVersion } from "../../../src/client/files/new-version.ts";
 import { checksumOf } from "../../../src/core/base/checksum.ts";
 import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
 import { codeOf, QdfsError } from "../../../src/core/base/errors.ts";
-import { chunkId, extentsOf, usedBytesOf, validateExtents, ZEROS_INDEX } from "../../../src/core/wire/extents.ts";
+import { chunkId, chunksOf, extentsOf, ZEROS_INDEX } from "../../../src/core/wire/extents.ts";
 import { LONG } from "../../support/long.ts";
-import { contentFrom } from "../../support/pieces.ts";
 
 const CHUNK = 16;
-/** With chunks of this size, a slice has several bytes. */
-const SLICED_CHUNK = 128;
 
-function setUp(seed: number, spoolBytes: number, chunkSizeBytes = CHUNK) {
+function setUp(seed: number, spoolBytes: number) {
   const runtime = new FakeRuntime(seed);
   const { random, timers, clock } = runtime;
   const pause = () => sleep(timers, 10 * random.unit() ** 3);
   const chunks = new Map<string, Uint8Array>();
   const refused = new Set<string>();
   const client = {
-    map: { policy: { chunkSizeBytes, inlineLimitBytes: 6, keepVersions: [10, 700, 1000][seed % 3] } },
+    map: { policy: { chunkSizeBytes: CHUNK, inlineLimitBytes: 6, keepVersions: [10, 700, 1000][seed % 3] } },
     put: async (_, bytes) => ({ version: 1, random: random.hex(16), sizeBytes: bytes.length, checksum: checksumOf(bytes) }),
     readChunk: (_, { chunk }, { start, end }) => pause().then(() => chunks.get(chunk).slice(start, end + 1)),
     chunkUpload: (path) => {
@@ -44,9 +41,9 @@ function setUp(seed: number, spoolBytes: number, chunkSizeBytes = CHUNK) {
           return { chunk, sizeBytes, checksum: checksumOf(bytes) };
         },
         commit: async (named) => {
-          const sizeBytes = named.reduce((sum, chunk) => sum + usedBytesOf(chunk), 0);
+          const sizeBytes = named.reduce((sum, chunk) => sum + chunk.sizeBytes, 0);
           await step();
-          return newVersion({ sizeBytes, checksum: "", extents: extentsOf(named, chunkSizeBytes) }, {}, 0);
+          return newVersion({ sizeBytes, checksum: "", extents: extentsOf(named, CHUNK) }, {}, 0);
         },
         close: async () => {
           isClosed = true;
@@ -57,7 +54,8 @@ function setUp(seed: number, spoolBytes: number, chunkSizeBytes = CHUNK) {
   };
   const spool = new MemorySpool(spoolBytes);
   const space = new DraftSpace(spool);
-  const contentOf = ({ version, inline }) => (inline ? Buffer.from(inline) : contentFrom(chunks, version));
+  const contentOf = ({ version, inline }) =>
+    Buffer.concat(inline ? [inline] : Array.from(chunksOf(version), ({ chunk }) => chunks.get(chunk)));
   return { runtime, spool, refused, pause, contentOf, ports: { client, space, clock, by: "" } };
 }
 
@@ -119,50 +117,6 @@ test("drafts that share a tiny spool hold what was written to them, while they e
     runtime.runUntilIdle();
     expect(spool.files, `seed ${seed}`).toBe(0);
   }
-});
-
-test("large files hold what was written into their ranges, while they evict each other's chunks", async () => {
-  let ranges = 0;
-  for (let seed = 3; seed <= (LONG ? 300 : 12); seed += 3) {
-    const { runtime, spool, pause, contentOf, ports } = setUp(seed, [1, 3, 8, 100][seed % 4] * SLICED_CHUNK, SLICED_CHUNK);
-    const below = (count) => Math.floor(runtime.random.unit() * count);
-    const same = (actual, expected) => expect(actual.toString("hex"), `seed ${seed}`).toBe(expected.toString("hex"));
-    const reads = [];
-    // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it has one branch for each random choice
-    const edit = async (path) => {
-      let [draft, model] = [new Draft(ports, path), Buffer.from(runtime.random.hex(10 * SLICED_CHUNK))];
-      await draft.write(0, model);
-      for (let step = 0; step < 120; step += 1) {
-        const [choice, offset] = [step === 0 ? 19 : below(20), below(model.length + 1)];
-        if (choice < 11) {
-          const bytes = Buffer.from(runtime.random.hex(1 + below(choice === 0 ? 2 * SLICED_CHUNK : 10)));
-          await draft.write(offset, bytes);
-          model = resized(model, Math.max(model.length, offset + bytes.length));
-          model.set(bytes, offset);
-        } else if (choice < 12) {
-          model = resized(model, 7 * SLICED_CHUNK + below(5 * SLICED_CHUNK));
-          await draft.resize(model.length);
-        } else if (choice < 16) {
-          const expected = model.subarray(offset, offset + 200);
-          reads.push(draft.read(offset, 200).then((pieces) => same(Buffer.concat(pieces), expected)));
-        } else if (choice < 18) await pause();
-        else {
-          const stored = await draft.commit({});
-          same(contentOf(stored), model);
-          expect(validateExtents(stored.version)).toBeUndefined();
-          ranges += stored.version.extents.filter(({ rangeEnd }) => rangeEnd).length;
-          draft.close();
-          draft = new Draft(ports, path, stored);
-        }
-      }
-      same(Buffer.concat(await Array.fromAsync(draft.stream())), model);
-      draft.close();
-    };
-    await runtime.until(Promise.all(["/1", "/2", "/3"].map(edit)).then(() => Promise.all(reads)));
-    runtime.runUntilIdle();
-    expect(spool.files, `seed ${seed}`).toBe(0);
-  }
-  expect(ranges).toBeGreaterThan(100);
 });
 
 test("a draft of any size stays within the spool", async () => {

@@ -120,13 +120,11 @@ function parseBucket(name: string, purged: Path): Path {
 
 /** Describes what the purge kept on purpose, and how to delete that, too. */
 function formatLeft(purged: PurgeOutcome, path: Path, uploads: boolean): readonly string[] {
-  const { lockedVersions, skipped, hasMoreSkipped, unfinishedBytes, ranged = [] } = purged;
+  const { lockedVersions, skipped, hasMoreSkipped, unfinishedBytes } = purged;
   const lines = skipped.map((bucket) => `skipped, because it has versioning or --keep: ${typedName(bucket)}`);
   if (hasMoreSkipped) lines.push("more such buckets may have been skipped, because this list is full");
   if (skipped.length > 0) lines.push("to purge such a bucket, add --versioned BUCKET");
   if (lockedVersions > 0) lines.push(`kept: ${formatMany(lockedVersions, "locked version")}`);
-  lines.push(...ranged.map((file) => `kept: bytes that were overwritten in place in ${typedName(file)}`));
-  if (ranged.length > 0) lines.push("to erase them, download the file, put it again, and purge again");
   if (unfinishedBytes > 0) {
     const advice = uploads
       ? ""

@@ -27,7 +27,6 @@ function writeOperationId(w: DirectWriter, m: Message): void {
 }
 function readExtent(r: StrictReader, outer: number): Message {
   const m: Message = { upload: "", chunkSizeBytes: 0, checksums: NO_BYTES, first: 0, sizeBytes: 0 };
-  let range = 0;
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -36,12 +35,10 @@ function readExtent(r: StrictReader, outer: number): Message {
       case 26: m.checksums = r.bytes(); break;
       case 32: m.first = r.uint32(); break;
       case 40: m.sizeBytes = r.uint64(); break;
-      case 48: if (m.rangeEnd === undefined) range += 1; m.rangeEnd = r.uint32(); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
-  if (range > 1) throw new RangeError("more than one 'range'");
   return m;
 }
 function writeExtent(w: DirectWriter, m: Message): void {
@@ -50,7 +47,6 @@ function writeExtent(w: DirectWriter, m: Message): void {
   if (m.checksums != null) w.uint32(26).bytes(m.checksums);
   if (m.first != null) w.uint32(32).uint32(m.first);
   if (m.sizeBytes != null) w.uint32(40).uint64(m.sizeBytes);
-  if (m.rangeEnd != null) w.uint32(48).uint32(m.rangeEnd);
 }
 function readVersion(r: StrictReader, outer: number): Message {
   const m: Message = { version: 0, tombstone: false, operation: null, sizeBytes: 0, modifiedAtMs: 0, writtenAtMs: 0, checksum: "", contentType: "", metadata: {}, mode: 0, by: "", extents: [], kind: 0, modifiedNs: 0, headers: {}, fileId: "", owner: null, claim: null, replaced: 0, unclosed: false, receivedAtMs: 0 };
@@ -5705,7 +5701,7 @@ function writePurgeRequest(w: DirectWriter, m: Message): void {
   if (m.noWait != null) w.uint32(96).bool(m.noWait);
 }
 function readPurgeReply(r: StrictReader, outer: number): Message {
-  const m: Message = { done: false, trashFiles: 0, trashBytes: 0, movedBytes: 0, oldVersions: 0, oldVersionBytes: 0, abortedUploads: 0, lockedVersions: 0, freedBytes: 0, unfinishedBytes: 0, waitingTombstones: 0, failures: 0, skipped: [], causes: [], hasMoreSkipped: false, mayHaveOldNames: false, unwiped: "", ranged: [] };
+  const m: Message = { done: false, trashFiles: 0, trashBytes: 0, movedBytes: 0, oldVersions: 0, oldVersionBytes: 0, abortedUploads: 0, lockedVersions: 0, freedBytes: 0, unfinishedBytes: 0, waitingTombstones: 0, failures: 0, skipped: [], causes: [], hasMoreSkipped: false, mayHaveOldNames: false, unwiped: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5726,7 +5722,6 @@ function readPurgeReply(r: StrictReader, outer: number): Message {
       case 168: m.hasMoreSkipped = r.bool(); break;
       case 184: m.mayHaveOldNames = r.bool(); break;
       case 242: m.unwiped = r.string(); break;
-      case 250: m.ranged.push(r.string()); break;
       default: r.skip(tag);
     }
   }
@@ -5751,7 +5746,6 @@ function writePurgeReply(w: DirectWriter, m: Message): void {
   if (m.hasMoreSkipped != null) w.uint32(168).bool(m.hasMoreSkipped);
   if (m.mayHaveOldNames != null) w.uint32(184).bool(m.mayHaveOldNames);
   if (m.unwiped != null) w.uint32(242).string(m.unwiped);
-  if (m.ranged != null) for (const value of m.ranged) w.uint32(250).string(value);
 }
 function readAuditedRequests(r: StrictReader, outer: number): Message {
   const m: Message = { requests: [], dropped: 0 };

@@ -8,7 +8,6 @@ import { MIB } from "../../../core/limits.ts";
 import { newestArchived } from "../../../core/register/archived.ts";
 import { isFullPage } from "../../../core/store-page.ts";
 import { readableHead } from "../../../core/wire/codec.ts";
-import { hasUnusedBytes } from "../../../core/wire/extents.ts";
 import type { TimeSlice } from "../../../core/workers/time-slice.ts";
 import type { Replica } from "../../replica/replica.ts";
 import { pathPages } from "../../replica/store-pages.ts";
@@ -83,6 +82,5 @@ async function* scanByName(scan: PurgeScan, prefix: Path): AsyncGenerator<Path, 
 
 function hasOnlyLiveVersion(bytes: Uint8Array | undefined): boolean {
   const head = bytes && readableHead(bytes);
-  if (head === undefined || hasUnusedBytes(head.current)) return false;
-  return !head.current.tombstone && head.history.length === 0 && newestArchived(head) === 0;
+  return head !== undefined && !head.current.tombstone && head.history.length === 0 && newestArchived(head) === 0;
 }

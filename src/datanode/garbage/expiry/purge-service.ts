@@ -77,21 +77,11 @@ export class PurgeService {
     if (job.running !== undefined) await job.answers.for(ANSWER_MS);
     this.#requireRunning();
     if (job.failure !== undefined) throw job.failure;
-    const { counts, skipped, hasMoreSkipped, causes, mayHaveOldNames, ranged } = job.purge;
+    const { counts, skipped, hasMoreSkipped, causes, mayHaveOldNames } = job.purge;
     const done = job.running === undefined && job.step === request.step && !job.isAbandoned;
     if (done && request.step === PurgeStep.WIPE) this.#jobs.delete(keyOf(request));
     const freedBytes = request.dryRun ? 0 : this.#collectedBytes - job.collectedBytes + job.strayBytes;
-    return {
-      ...counts,
-      freedBytes,
-      done,
-      skipped: [...skipped],
-      hasMoreSkipped,
-      causes,
-      mayHaveOldNames,
-      ranged,
-      unwiped: job.unwiped,
-    };
+    return { ...counts, freedBytes, done, skipped: [...skipped], hasMoreSkipped, causes, mayHaveOldNames, unwiped: job.unwiped };
   }
 
   /** Whether a step of this purge that deletes something has begun here. */

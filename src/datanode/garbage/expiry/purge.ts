@@ -21,7 +21,6 @@ import { OPERATION_BUDGET_MS } from "../../../core/limits.ts";
 import { archivedAt, archivedCount, hasStayedOld, isArchived, newestArchived } from "../../../core/register/archived.ts";
 import { isLive } from "../../../core/register/head.ts";
 import { readableHead } from "../../../core/wire/codec.ts";
-import { hasUnusedBytes } from "../../../core/wire/extents.ts";
 import type { Head, Version } from "../../../core/wire/generated/messages.ts";
 import { NOTHING_PURGED, type PurgeCounts, type PurgeScope } from "../../../core/wire/purge.ts";
 import { isOldName, MOVES_MAX, moveOf } from "../../../core/wire/rename-record.ts";
@@ -44,7 +43,6 @@ export interface PurgeParts extends ChunkCollectorParts {
 }
 
 const CAUSES_MAX = 5;
-const RANGED_MAX = 100;
 /** How many skipped buckets a reply names. Tests lower it. */
 export const SKIPPED_BUCKETS: { countMax: number } = { countMax: 1_000 };
 /** Waits before a tombstone is offered again to replicas that were behind. */
@@ -64,7 +62,6 @@ export class Purge {
   hasMoreSkipped = false;
   mayHaveOldNames = false;
   readonly causes: string[] = [];
-  readonly ranged: Path[] = [];
 
   constructor(parts: PurgeParts, scope: PurgeScope, isStopped: () => boolean, { isAutomatic = false, isOneFile = false } = {}) {
     this.#parts = parts;
@@ -99,7 +96,6 @@ export class Purge {
   async #purgeFile(path: Path, head: Head): Promise<void> {
     const { coordinator, release } = this.#parts;
     const { counts } = this;
-    if (this.#scope.versions && this.ranged.length < RANGED_MAX && hasUnusedBytes(head.current)) this.ranged.push(path);
     const followsFile = !covers(this.#scope, head) && (await this.#deletedName(head)) !== undefined;
     const scopeFor = ({ current }: Head): PurgeScope =>
       followsFile && current.operation.random === head.current.operation.random
