@@ -109,6 +109,8 @@ export abstract class ClientCommand extends QdfsCommand {
   protected readonly turnsToOtherStore: boolean = false;
   /** True if the command reports an outage, so that --wait does not make it wait for DataNodes. */
   protected readonly reportsOutage: boolean = false;
+  /** True if the command may refuse a path that names no cluster. It calls `announceUnnamed` once it has accepted the path. */
+  protected readonly mayRefuseUnnamed: boolean = false;
 
   /** True if the command can cost data in the wrong store, so that it does not choose between two on this machine. */
   protected get needsNamedStore(): boolean {
@@ -144,6 +146,10 @@ export abstract class ClientCommand extends QdfsCommand {
   protected override announce(output: Output): void {
     this.#output = output;
     output.legendOf = (text) => this.#legendOf(text);
+    if (!this.mayRefuseUnnamed) this.announceUnnamed(output);
+  }
+
+  protected announceUnnamed(output: Output): void {
     const { cluster, unnamed } = this.#namedPaths ?? {};
     if (unnamed !== undefined && !this.json)
       output.notice(`${shellQuote(unnamed)} is taken as a path in the cluster ${cluster}, too`);

@@ -62,6 +62,7 @@ export abstract class TwoPathsCommand extends WriteCommand {
   readonly to = Option.String({ name: "B" });
 
   protected override readonly mutates: boolean = true;
+  protected override readonly mayRefuseUnnamed: boolean = true;
 
   /** The time as of which A is read. Undefined means now. */
   protected moment: Moment | undefined;
@@ -119,6 +120,7 @@ export abstract class TwoPathsCommand extends WriteCommand {
     const typed = parseTarget(this.to);
     return await this.withClient(async (client) => {
       await refuseLocalPaths(client, this.typedCopy);
+      this.announceUnnamed(output);
       const moment = await openMoment(client, output, this.typedMoment);
       this.moment = moment;
       const sources = await expandPatterns(client, output, named, moment && ((directory) => moment.names(directory)));

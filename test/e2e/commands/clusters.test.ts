@@ -58,3 +58,15 @@ test.if(LONG)("a cluster is used by its name, and a sync goes from one to anothe
   mkdirSync(list);
   expect((await home.run(["cluster", "ls"], { env })).stderr).toBe(`qdfs: LOCAL_FILE: ${list}: it is a directory\n`);
 });
+
+test.if(LONG)("mv says that a bare target is taken as a path in the cluster only if it accepts it", async () => {
+  await using office = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1" });
+  using files = scratch();
+  const env = { XDG_CONFIG_HOME: files.path };
+  await office.ok(["cluster", "add", "office", office.address], { env });
+  await office.ok(["put", "-", "/docs/a"], { stdin: Buffer.from("a") });
+  const { stderr } = await office.run(["mv", "office:/docs/a", "/new/a"], { env });
+  expect(stderr).toContain("may be a local path");
+  expect(stderr).not.toContain("is taken as");
+  expect((await office.ok(["mv", "office:/docs/a", "/docs/b"], { env })).stderr).toContain("/docs/b is taken as a path");
+});
