@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { refuseShorterTrash } from "../../src/supernode/shorter-trash.ts";
+import { refuseAutoPurge, refuseShorterTrash } from "../../src/supernode/shorter-trash.ts";
 
 const [NOW_MS, STORED_MS] = [10_000, 5_000];
 const catalogueOf = (...agesMs) => ({
@@ -16,4 +16,19 @@ test("a shorter trash needs --yes only if it would purge files that the stored p
 
 test("a catalogue that was replaced does not show that the trash is empty", () => {
   expect(start({ ...catalogueOf(), wasReplaced: true }, { tombstoneGraceMs: 1_000 })).toThrow("may purge files");
+});
+
+test("turning automatic purging on needs --yes only if there may be something to purge", () => {
+  const holding = (files: number, oldVersions: number) => ({ trashUsage: () => ({ files }), usage: () => ({ oldVersions }) });
+  const turn =
+    (catalogue, asked, autoPurge = false) =>
+    () =>
+      refuseAutoPurge(catalogue, { autoPurge }, asked);
+  const on = { autoPurge: true };
+  for (const catalogue of [holding(1, 0), holding(0, 1), { ...holding(0, 0), wasReplaced: true }])
+    expect(turn(catalogue, on)).toThrow("start once with --yes");
+  expect(turn(holding(0, 0), on)).not.toThrow();
+  expect(turn(holding(1, 1), on, true)).not.toThrow();
+  for (const asked of [{ ...on, yes: true }, { autoPurge: false }, { keepFreePercent: 50 }])
+    expect(turn(holding(1, 1), asked)).not.toThrow();
 });

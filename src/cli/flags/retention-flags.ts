@@ -15,7 +15,7 @@ export const retentionOptions = {
     Option.String("--tombstone-grace", {
       description: `AGE how long deleted files stay in the trash (default: ${typedDuration(TOMBSTONE_GRACE_DEFAULT_MS)})`,
     }),
-  yes: () => yesFlag("a shorter period for the trash or a mirror"),
+  yes: () => yesFlag("a shorter trash or mirror period, or `--auto-purge on`,"),
   orphanAge: () =>
     Option.String("--orphan-age", {
       description: `AGE how long unreferenced chunks are kept before garbage collection (default: ${typedDuration(ORPHAN_AGE_DEFAULT_MS)}; those of unfinished uploads: ${typedDuration(UPLOAD_KEPT_MS)})`,

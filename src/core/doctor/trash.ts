@@ -87,7 +87,7 @@ function offerFinding(observations: Observations): readonly DoctorFinding[] {
   if (purgeableBytes <= usedBytes * WORTHWHILE_SHARE || !mayNeedAutoPurge(observations)) return [];
   const what = `deleted files and old versions take about ${formatSize(purgeableBytes)}, and are not purged when a disk runs low`;
   const command = serverCommandOf(map);
-  const fix = [`qdfs ${command} --auto-purge on   # add the flag to your usual command; the oldest then make room for new data`];
+  const fix = [`qdfs ${command} --auto-purge on --yes   # add both flags for one start; the oldest then make room for new data`];
   return [finding("auto-purge-off", "note", what, { fix })];
 }
 

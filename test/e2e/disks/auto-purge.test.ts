@@ -29,7 +29,7 @@ test.if(LONG)("a new server stores the setting, and an upgrade does not turn it 
   store = "older";
   await foundWith(releaseOf(RELEASE_0_3_0.commit), join(directory.path, store));
   expect(await started()).toEqual(off);
-  expect(await started(["--auto-purge", "on"])).toEqual(on);
+  expect(await started(["--auto-purge", "on", "--yes"])).toEqual(on);
   expect(await started(OFF.split(" "))).toEqual(off);
 });
 
@@ -51,10 +51,10 @@ test.if(LONG)("an older cluster fills up as before, and the flag that the doctor
       await using server = await startServer(directory);
       expect(await findingOf(server, "auto-purge-off")).toBeUndefined();
       await expect(rotate(server, "before")).rejects.toMatchObject({ name: "InsufficientStorage" });
-      expect((await findingOf(server, "auto-purge-off")).fix[0]).toStartWith("qdfs server DIR --auto-purge on");
+      expect((await findingOf(server, "auto-purge-off")).fix[0]).toStartWith("qdfs server DIR --auto-purge on --yes");
     }
     {
-      await using server = await startServer(directory, ["--auto-purge", "on"]);
+      await using server = await startServer(directory, ["--auto-purge", "on", "--yes"]);
       await rotate(server, "after");
       expect(await findingOf(server, "auto-purge-off")).toBeUndefined();
       expect(await findingOf(server, "trash-shortened")).toMatchObject({ severity: "note" });
