@@ -51,6 +51,7 @@ const SETTINGS = {
   isPublicByMinioVariable: { ...BOOKKEEPING, saved: false },
   importedFrom: { ...BOOKKEEPING, saved: false },
   imports: { ...BOOKKEEPING, saved: false },
+  importedServices: { ...BOOKKEEPING, saved: false },
   deletingSinceMs: { ...BOOKKEEPING, saved: false },
   fetchedAtMs: { ...BOOKKEEPING, saved: false },
   leftOut: { ...BOOKKEEPING, saved: false },

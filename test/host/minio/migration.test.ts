@@ -7,6 +7,8 @@ import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { bucketName } from "../../../src/core/base/register-name.ts";
 import { defaultSettings, encodeSettings } from "../../../src/core/bucket-settings/settings.ts";
 import { FREE_BYTES_MIN } from "../../../src/core/limits.ts";
+import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
+import { UserAdministration } from "../../../src/frontends/iam/users/administration.ts";
 import { openDrives } from "../../../src/host/minio/drives.ts";
 import { Move } from "../../../src/host/minio/migration.ts";
 import { refuseMinioVolume } from "../../../src/host/minio/migration-record.ts";
@@ -95,6 +97,45 @@ test("objects, versions and settings arrive, and no key gains a right", async ()
   await send(gateway, "DELETE", "super/parts");
   expect(await copy(s3, minio)).toBeUndefined();
   expect(await statusOf(gateway, "GET", "super/parts")).toBe(404);
+});
+
+test.if(LONG)("a later import brings back neither users nor settings that were removed here, unless it overwrites", async () => {
+  await using s3 = await ServedS3.start();
+  const { client, gateway } = s3;
+  const minio = new MinioWriter(newDir());
+  const rule = "<CORSRule><AllowedOrigin>*</AllowedOrigin><AllowedMethod>GET</AllowedMethod></CORSRule>";
+  minio.bucket("web", {
+    CorsConfigXML: `<CORSConfiguration>${rule}</CORSConfiguration>`,
+    VersioningConfigXML: VERSIONED.VersioningConfigXML.replace("Enabled", "Suspended"),
+  });
+  minio.object("web/a", { body: "a" });
+  for (const name of ["anna", "bert"]) minio.user(name, "readwrite");
+  for (const name of ["anna", "bert"]) minio.serviceAccount(`of-${name}`, name);
+  const { runtime, output } = partsOf();
+  const [users, buckets] = [new UserAdministration(client, runtime), new Buckets(client, runtime)];
+  const importAll = async (overwrites = false) => {
+    const failures: string[] = [];
+    const parts = partsOf([], { overwrites, output: { ...output, failLater: ({ message }) => failures.push(message) } });
+    const move = new Move({ ...parts, root: minio.root, drives: openDrives([minio.root]), inventory: join(newDir(), "list") });
+    const [survey, target] = [await move.survey(), { client, by: "test" }];
+    await move.checkUsers(survey, target);
+    move.requireNoObstacles();
+    await move.copy(survey, target);
+    const names = ["anna", "of-anna", "bert", "of-bert", "carl"];
+    const statuses = await Promise.all(names.map((name) => statusOf(keyOf(gateway, name), "GET", "web/a")));
+    const versioning = /Enabled|Suspended/.exec((await send(gateway, "GET", "web", { query: "versioning" })).text())?.[0];
+    return { failures, statuses: statuses.join(" "), cors: (await buckets.readSettings("web")).cors.length, versioning };
+  };
+  const likeSource = { failures: [], cors: 1, versioning: "Suspended" };
+  for (const _ of ["first", "unchanged"]) expect(await importAll()).toEqual({ ...likeSource, statuses: "200 200 200 200 403" });
+
+  for (const name of ["anna", "of-bert"]) await users.remove(name);
+  await buckets.change("web", () => ({ cors: [] }), "test");
+  await buckets.setVersioning("web", true, "test");
+  minio.user("carl", "readwrite");
+  const failures = [/user "anna".*"of-anna".*"of-bert"/, /"versioning"/, /"cors"/].map((text) => expect.stringMatching(text));
+  expect(await importAll()).toEqual({ failures, statuses: "403 403 200 403 200", cors: 0, versioning: "Enabled" });
+  expect(await importAll(true)).toEqual({ ...likeSource, statuses: "200 200 200 200 200" });
 });
 
 test.if(LONG)("obstacles stop the move before anything is copied, and --leave-out copies the rest", async () => {

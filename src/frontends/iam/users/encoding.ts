@@ -78,6 +78,7 @@ const Listed = v.looseObject({
   serviceAccounts: v.array(v.looseObject(ENTRIES.serviceAccount)),
   keyLocks: v.optional(v.array(v.looseObject(ENTRIES.keyLock))),
   reviewedPolicies: v.optional(v.array(v.looseObject(ENTRIES.reviewedPolicy))),
+  imported: v.optional(Names),
   oidc: v.optional(Oidc),
 });
 /** The secrets of the users and then of the service accounts, in the order of the first line. */

@@ -7,6 +7,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { UserImportResult } from "../../../client/user-types.ts";
 import { ATTACHED_POLICIES_MAX, USERS_MAX } from "../../../core/limits.ts";
 import { type ChangeContext, checkedName, checkedSecret, checkLabels, requireUnusedAccessKey, unknownSecret } from "./changes.ts";
+import { entryName } from "./imported-entries.ts";
 import {
   type Group,
   holdersOf,
@@ -26,20 +27,21 @@ export interface MergedUsers extends UserImportResult {
   readonly users: Users;
 }
 
-/** @throws UsersError LimitExceeded */
-export function mergeUsers(target: Users, source: Users, context: ChangeContext): MergedUsers {
-  return new Merge(target, source, context).run();
+/** `withheld` names entries that are not added. Only what depends on them counts as left out. @throws UsersError LimitExceeded */
+export function mergeUsers(target: Users, source: Users, context: ChangeContext, withheld?: ReadonlySet<string>): MergedUsers {
+  return new Merge(target, source, context, withheld).run();
 }
 
 class Merge {
   readonly #target: Users;
   readonly #source: Users;
   readonly #context: ChangeContext;
+  readonly #withheld: ReadonlySet<string> | undefined;
   readonly #result;
   readonly #leftOut: string[] = [];
 
-  constructor(target: Users, source: Users, context: ChangeContext) {
-    [this.#target, this.#source, this.#context] = [target, source, context];
+  constructor(target: Users, source: Users, context: ChangeContext, withheld: ReadonlySet<string> | undefined) {
+    [this.#target, this.#source, this.#context, this.#withheld] = [target, source, context, withheld];
     this.#result = {
       ...target,
       users: new Map(target.users),
@@ -81,12 +83,13 @@ class Merge {
   #addEach<Entry>(kind: string, entries: ReadonlyMap<string, Entry>, add: (entry: Entry) => void): ReadonlySet<string> {
     const accepted = new Set<string>();
     for (const [name, entry] of entries) {
+      if (this.#withheld?.has(entryName(kind, name))) continue;
       try {
         add(entry);
         accepted.add(name);
       } catch (error) {
         if (!(error instanceof UsersError)) throw error;
-        this.#leftOut.push(`the ${kind} ${JSON.stringify(name)}: ${error.message}`);
+        this.#leftOut.push(`the ${entryName(kind, name)}: ${error.message}`);
       }
     }
     return accepted;

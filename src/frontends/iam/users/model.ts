@@ -123,6 +123,8 @@ export interface Users {
   readonly serviceAccounts: ReadonlyMap<string, ServiceAccount>;
   /** At most one for each access key, oldest first. */
   readonly keyLocks?: readonly KeyLock[] | undefined;
+  /** The entries that imports of MinIO's directory have stored, including deleted ones (imported-entries.ts). */
+  readonly imported?: readonly string[] | undefined;
   /** Undefined until a gateway has a provider. */
   readonly oidc?: OidcState | undefined;
 }

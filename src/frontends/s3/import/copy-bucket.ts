@@ -32,7 +32,7 @@ export const BOUNDS = { count: 16, weight: 256 * 1024 * 1024 };
 const SMALL_BYTES_MAX = 8 * 1024;
 /** Of the objects that are left alone, so many are named. A dry run and --json name all. */
 const NAMED_MAX = 20;
-const OVERWRITE = "to give up the changes that were made here, add --overwrite";
+export const OVERWRITE = "to give up the changes that were made here, add --overwrite";
 
 export interface Source {
   readonly remote: SourceBucket;
@@ -171,7 +171,8 @@ function mayStoreSetting(
   isThere: boolean,
 ): boolean {
   if (!lastImport.addSetting(setting) || isThere || overwrites) return true;
-  const message = `the setting "${setting}" of ${typedName(directory)} was removed here, and is not copied again`;
+  const change = setting === "versioning" ? "turned on" : "removed";
+  const message = `the setting "${setting}" of ${typedName(directory)} was ${change} here, and is not copied again`;
   output.failLater(new QdfsError("INCOMPLETE", message, { setting, hint: OVERWRITE }));
   return false;
 }

@@ -1,0 +1,26 @@
+/** Remembers what imports of MinIO's directory have stored, so that a later one does not bring back what was deleted. Pure. */
+import type { Users } from "./model.ts";
+
+const KINDS = { policies: "policy", groups: "group", users: "user", serviceAccounts: "service account" } as const;
+
+/** The name of an entry in `Users.imported`, and in messages. */
+export function entryName(kind: string, name: string): string {
+  return `${kind} ${JSON.stringify(name)}`;
+}
+
+/** The entries of `source` that `target` has got from an import, and has no more. */
+export function deletedSinceImport(target: Users, source: Users): ReadonlySet<string> {
+  return entriesOf(source).intersection(new Set(target.imported)).difference(entriesOf(target));
+}
+
+/** Notes the entries of `source` that `merged` has. Returns the very argument if all of them are noted already. */
+export function withImportNoted(merged: Users, source: Users): Users {
+  const known = new Set(merged.imported);
+  const all = known.union(entriesOf(source).intersection(entriesOf(merged)));
+  return all.size === known.size ? merged : { ...merged, imported: [...all] };
+}
+
+function entriesOf(all: Users): Set<string> {
+  const fields = ["policies", "groups", "users", "serviceAccounts"] as const;
+  return new Set(fields.flatMap((field) => [...all[field].keys()].map((name) => entryName(KINDS[field], name))));
+}
