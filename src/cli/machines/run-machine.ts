@@ -139,7 +139,13 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   const front = new Front({
     wanted: { ...wanted, s3, gateways },
     address: () => machine.address,
-    member: { name: own.name, isFirst: own === list[0], hasStorageFlag: storage !== undefined, mayChangeRootKey },
+    member: {
+      name: own.name,
+      isFirst: own === list[0],
+      isAlone: list.length === 1,
+      hasStorageFlag: storage !== undefined,
+      mayChangeRootKey,
+    },
     runtime,
     output,
     onEndpoint: command.onEndpoint,

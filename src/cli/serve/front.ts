@@ -5,7 +5,7 @@
 
 import { type Client, connect } from "../../client/connect.ts";
 import { tokenIn } from "../../core/access/token.ts";
-import { NEVER_GIVE_UP, retry } from "../../core/base/concurrency/retry.ts";
+import { deadline, NEVER_GIVE_UP, retry } from "../../core/base/concurrency/retry.ts";
 import { codeOf, ignoreFailure, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { formatAddress } from "../../core/base/units.ts";
 import { IF_DATA_IS_LOST, salvageAdvice } from "../../core/cluster/map/salvage.ts";
@@ -30,6 +30,10 @@ const RETRY_MS = 500;
 const FOLLOW_MS = 5_000;
 /** The machines of a list need a moment to find each other, which is not worth a message. */
 const QUIET_TRIES = 2;
+/** How long S3 waits for a changed root key to be stored, so that it is on the disks after an ordinary start. */
+const NEW_KEY_MS = 5_000;
+const KEY_IS_NOT_STORED =
+  "the new root key works, but cannot be stored yet. The server keeps trying. Until then, a start without the new key brings the previous one back. `qdfs doctor` says what is missing";
 const KEY_IS_PENDING =
   "S3 waits until the new root key is stored, because the previous one would still work. To serve with that one, start without the new key";
 
@@ -62,6 +66,7 @@ export class Front {
   #keyReader: Client | undefined;
   /** What the last attempt has found. */
   #found: Found | undefined;
+  #isNewKeyLate: (() => boolean) | undefined;
   #isStopped = false;
 
   constructor(options: FrontOptions) {
@@ -141,7 +146,8 @@ export class Front {
       log.note("salvage", member && this.#found && salvageAdvice(this.#found.map));
       const [given, stored] = [wanted.s3.key, this.#found?.rootKey];
       const isKeyNew = member?.isFirst !== false && given && stored && !isSameKey(given, stored);
-      log.note("key", isKeyNew && tries > QUIET_TRIES ? KEY_IS_PENDING : undefined);
+      const isBrief = this.#isNewKeyLate?.() === false;
+      log.note("key", isKeyNew && !isBrief && tries > QUIET_TRIES ? KEY_IS_PENDING : undefined);
       await this.standBy();
       if (tries === 1) onWaiting?.();
       await Bun.sleep(RETRY_MS);
@@ -160,12 +166,17 @@ export class Front {
     const onFound = (found: Found): void => {
       this.#found = found;
     };
+    const postponeKey = (error: unknown): boolean => {
+      this.#isNewKeyLate ??= deadline(runtime.clock, NEW_KEY_MS);
+      return isTemporary(error) && this.#isNewKeyLate();
+    };
     const consoleAt = wanted.page && { host: wanted.page.host, port: wanted.page.port.number };
     const group = groupOptionsOf(wanted.gateways, wanted.log, output);
     const options = { ...wanted.s3, consoleAt, group, member, startLog: output, onFound, onProvisioned };
     this.#gateway = await this.#pendingBuckets.attempt((postponeBucket) =>
-      serveUpS3(runtime, address(), wanted.s3Port.number, { ...options, postponeBucket }),
+      serveUpS3(runtime, address(), wanted.s3Port.number, { ...options, postponeBucket, postponeKey }),
     );
+    if (this.#provisioned?.pendingKey) output.warning(KEY_IS_NOT_STORED, { rootKeyPending: this.#gateway.accessKey });
     this.#options.onEndpoint(this.#gateway.endpoint);
     return this.#gateway;
   }
@@ -195,18 +206,20 @@ export class Front {
     }
   }
 
-  /** Creates the buckets that the start has postponed. A machine of a list also follows its token and the root key. */
+  /** Stores the buckets and the key that the start has postponed. A machine of a list also follows its token and the root key. */
   async #follow(): Promise<void> {
-    const { address, member } = this.#options;
+    const { address, member, output } = this.#options;
+    const log = new WaitingLog((text) => output.notice(text));
     const seedNow = (): string => String(tokenIn([address()])?.seed);
-    for (let seed = seedNow(); member !== undefined || this.#pendingBuckets.hasAny; ) {
+    for (let seed = seedNow(); member !== undefined || this.#pendingBuckets.hasAny || this.#provisioned?.pendingKey; ) {
       await Bun.sleep(FOLLOW_MS);
       if (this.#isStopped) return;
       if (this.#pendingBuckets.isDue) await this.#createPendingBuckets();
       if (seed !== seedNow()) {
         seed = seedNow();
         await this.#restart();
-      } else if (member !== undefined) await this.#followRootKey();
+      } else if (this.#provisioned?.pendingKey) await this.#storePendingKey(this.#provisioned.pendingKey.next, log);
+      else if (member !== undefined) await this.#followRootKey();
     }
   }
 
@@ -225,6 +238,20 @@ export class Front {
       if (this.#isStopped || this.#mayPass(error)) return;
       if (!isOperatingFailure(error)) throw error;
       this.#pendingBuckets.giveUp(error);
+    }
+  }
+
+  async #storePendingKey(key: AccessKey, log: WaitingLog): Promise<void> {
+    const { address, member, runtime, output } = this.#options;
+    try {
+      const provisioned = await provisionS3(runtime, address(), { key, member, startLog: output });
+      if (provisioned.rootKey === undefined || !isSameKey(provisioned.rootKey, key)) return;
+      this.#provisioned = provisioned;
+      output.notice("the new root key is now stored");
+    } catch (error) {
+      if (this.#isStopped || this.#mayPass(error)) return;
+      if (!isOperatingFailure(error)) throw error;
+      log.note("key", `the new root key is still not stored: ${messageOf(error)}`);
     }
   }
 

@@ -10,9 +10,10 @@ import type { Client } from "../../client/client.ts";
 import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { isUsersAccount } from "../../core/cluster/accounts.ts";
 import { OPERATION_BUDGET_MS } from "../../core/limits.ts";
-import type { Cancel, Clock, Timers } from "../../core/ports.ts";
+import type { Cancel, Clock, Runtime, Timers } from "../../core/ports.ts";
 import type { SigningKey } from "../../core/wire/generated/messages.ts";
 import type { Secret } from "../s3-protocol/secrets.ts";
+import { type AccessKey, isSameKey } from "./keys/open-keys.ts";
 import type { Caller } from "./policy/decide.ts";
 
 export interface KnownKey extends Caller {
@@ -153,13 +154,35 @@ export class AccessKeys {
   }
 }
 
+/** A change of the root key that the cluster has not stored yet. */
+export interface PendingKey {
+  readonly previous: AccessKey;
+  readonly next: AccessKey;
+}
+
+/**
+ * As long as the cluster has the previous key, the next one signs for its account. If the access key changes, the previous one
+ * stays as the author of its bucket policies, with a secret that nobody knows.
+ */
+function withPendingKey(keys: readonly SigningKey[], { previous, next }: PendingKey, unknown: string): readonly SigningKey[] {
+  return keys.flatMap((key) =>
+    isSameKey(key, previous)
+      ? [
+          { ...key, secretKey: unknown },
+          { ...key, ...next },
+        ]
+      : key,
+  );
+}
+
 /**
  * Loads the access keys of a secure cluster.
  * @throws QdfsError CLUSTER_UNREACHABLE; ACCESS_DENIED: the client is not a gateway
  */
-export async function keysOfAccounts(client: Client, clock: Clock): Promise<AccessKeys> {
+export async function keysOfAccounts(client: Client, { clock, random }: Runtime, pending?: PendingKey): Promise<AccessKeys> {
   const read = async (timeoutMs?: number): Promise<Keys> => {
-    const keys = await client.signingKeys(timeoutMs);
+    const stored = await client.signingKeys(timeoutMs);
+    const keys = pending === undefined ? stored : withPendingKey(stored, pending, random.hex(64));
     return new Map(
       keys.map(({ accessKey, owner, days, secretKey, objectsOnly, ...rights }) => {
         const secret = secretKey || new Map(days.map(({ day, key }) => [day, key]));

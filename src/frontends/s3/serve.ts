@@ -36,7 +36,7 @@ import { DRAIN_MS, S3_SOLE_REPLICA_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { GatewayPort } from "../../core/wire/generated/messages.ts";
 import { Buckets } from "../buckets/buckets.ts";
-import { type AccessKeys, keysOfAccounts } from "../iam/access-keys.ts";
+import { type AccessKeys, keysOfAccounts, type PendingKey } from "../iam/access-keys.ts";
 import type { AccessKey } from "../iam/keys/open-keys.ts";
 import type { ProviderConfig } from "../iam/oidc/config.ts";
 import { AdminApi } from "./admin/admin-api.ts";
@@ -87,6 +87,8 @@ export interface S3Options {
   readonly domain?: string | undefined;
   /** An access key that clients already use. Only for an open cluster. */
   readonly key?: AccessKey | undefined;
+  /** A new root key that replaces the stored one in this gateway. Only for a secure cluster. */
+  readonly pendingKey?: PendingKey | undefined;
   /** Web pages from these origins may use buckets that have no CORS rules. */
   readonly corsOrigins?: readonly string[];
   /** A form upload without a content type gets the type that its key suggests. */
@@ -232,7 +234,7 @@ async function assembleGateway(options: S3Options, resources: Resources): Promis
   const isSecure = tokenIn(addresses) !== undefined; // not what the map says: an open cluster can still have accounts
   if (isSecure && key !== undefined) throw foreignKey();
   const { keys, newest } = isSecure
-    ? { keys: await keysOfAccounts(client, runtime.clock), newest: { accessKey: "", secretKey: "" } }
+    ? { keys: await keysOfAccounts(client, runtime, options.pendingKey), newest: { accessKey: "", secretKey: "" } }
     : await openKeys(client, runtime, key);
   const names = new Set(webhooks.map(({ name }) => name));
   const forward = (operation: string, source: EventSource): void => void siblings?.tell({ kind: "source", operation, source });

@@ -12,6 +12,8 @@ import { SINGLE_SERVER, type StartLog, type StartSource } from "./start-record.t
 export interface ListMember {
   readonly name: string;
   readonly isFirst: boolean;
+  /** The list has no other machine. */
+  readonly isAlone: boolean;
   readonly hasStorageFlag: boolean;
   /** The first machine asks this before it replaces the root key. */
   readonly mayChangeRootKey: () => Promise<boolean>;

@@ -113,22 +113,45 @@ for (const lost of [1, 2])
     await store.untilWhole(2);
   });
 
-withDisks(2, "while a changed root password waits for the missing disk, the previous one gets nothing", async (store) => {
-  const { machine } = store;
-  await machine.stop();
-  await store.takeAway(1);
-  const secretKey = "another-password";
-  const run = machine.start(store.list, { ...ROOT_ENV, MINIO_ROOT_PASSWORD: secretKey });
-  await run.says("S3 waits until the new root key is stored");
-  expect(await statusOf(store.s3.presign("GET", `/${BUCKET}/object-5`))).toBe(503);
+for (const [what, key] of Object.entries({
+  password: { ...ROOT_KEY, secretKey: "another-password" },
+  user: { ...ROOT_KEY, accessKey: "another-user" },
+}))
+  withDisks(2, `a changed root ${what} replaces the previous one while a disk is missing`, async (store) => {
+    const { machine } = store;
+    const path = `/${BUCKET}/object-5`;
+    const statement = { Effect: "Allow", Principal: "*", Action: "s3:GetObject", Resource: `arn:aws:s3:::${BUCKET}/object-5` };
+    const policy = JSON.stringify({ Version: "2012-10-17", Statement: [statement] });
+    expect((await store.s3.send("PUT", `/${BUCKET}?policy`, { body: policy })).status).toBe(204);
+    const created = await machine.ok(["key", "create", "--name", "anna", "--role", "reader", "--json"]);
+    const { accessKey, secretKey } = JSON.parse(created.split("\n")[0]);
+    const others = [key, { accessKey, secretKey }].map((one) => new S3Caller({ endpoint: machine.s3, ...one }));
+    const urls = [...[store.s3, ...others].map((caller) => caller.presign("GET", path)), machine.s3 + path];
+    const signIn = (one: typeof key): Promise<number> =>
+      statusOf(`${machine.console}/api/sign-in`, {
+        method: "POST",
+        headers: { origin: machine.console },
+        body: new URLSearchParams(one),
+      });
+    const expectOnlyPreviousRefused = async (): Promise<void> => {
+      expect(await Promise.all(urls.map((url) => statusOf(url)))).toEqual([403, 200, 200, 200]);
+      expect([await signIn(ROOT_KEY), await signIn(key)]).toEqual([401, 200]);
+    };
+    await Bun.sleep(5_000); // as in the next test
+    await machine.stop();
+    await store.takeAway(1);
+    const variables = { MINIO_ROOT_USER: key.accessKey, MINIO_ROOT_PASSWORD: key.secretKey };
+    const run = machine.start(store.list, variables);
+    await run.ready;
+    await run.says("the new root key works, but cannot be stored yet");
+    await expectOnlyPreviousRefused();
 
-  await store.bringBack(1);
-  await run.ready;
-  const statusFor = (caller: S3Caller) => statusOf(caller.presign("GET", `/${BUCKET}/object-5`));
-  const renewed = new S3Caller({ endpoint: machine.s3, ...ROOT_KEY, secretKey });
-  await until(async () => (await statusFor(renewed)) === 200, "the new password works");
-  expect(await statusFor(store.s3)).toBe(403);
-});
+    await store.bringBack(1);
+    await run.says("the new root key is now stored");
+    await machine.stop();
+    await machine.start(store.list, {}).ready;
+    await expectOnlyPreviousRefused();
+  });
 
 withDisks(2, "a newly declared bucket waits for the missing disk, while the other buckets are served", async (store) => {
   const { machine } = store;

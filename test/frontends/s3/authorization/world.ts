@@ -84,7 +84,7 @@ export class World {
       return real.timers.after(ms === SETTINGS_KNOWN_MS ? 0 : ms, work);
     };
     const runtime = { ...real, clock, timers: Object.assign(Object.create(real.timers), { after }) };
-    const keys = isSecure ? await keysOfAccounts(world.#client, real.clock) : (await openKeys(client, real, undefined)).keys;
+    const keys = isSecure ? await keysOfAccounts(world.#client, real) : (await openKeys(client, real, undefined)).keys;
     world.#gateway = new Gateway({ client: world.#client, runtime, keys, region: "us-east-1", webhooks: new Set(), providers });
     return world;
   }
