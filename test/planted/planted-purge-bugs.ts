@@ -23,7 +23,7 @@ export const PURGE_GUARD_BUGS: readonly UnitTestBug[] = [
     ],
     ["a purge erases delete markers", "isFile && (await this.#skips(name, seen))", "false", "delete marker"],
     ["a dry run aborts uploads", "this.#scope.dryRun || (await this.#parts", "(await this.#parts", "dry run"],
-    ["a dry run removes parts", "this.#scope.dryRun || !isLive(head)", "!isLive(head)", "dry run"],
+    ["a dry run removes parts", "else if (!dryRun) await", "else await", "dry run"],
     ["a dry run collects chunks", "if (dryRun) return;", "", "dry run"],
     ["a purge takes the archive of any file", "!covers(scopeFor(head), head) ||", "", "archived versions"],
     ["a purge takes a version that was current a moment ago", "hasStayedOld(version, head, newest) &&", "", "then deleted"],
@@ -56,12 +56,7 @@ export const PURGE_GUARD_BUGS: readonly UnitTestBug[] = [
     ["an old name counts as trash", "versions || (trash && !hasVersions)", "versions || trash", "old name"],
     ["a purge takes recent deletions", "&& head.current.writtenAtMs <= beforeMs", "", "recently deleted"],
     ["a purge aborts young uploads", "&& upload.current.writtenAtMs <= beforeMs", "", "running upload"],
-    [
-      "a purge removes the parts of running uploads",
-      '|| isLive(await this.#parts.coordinator.settledHead(uploadOfPart(part), "settle"))',
-      "",
-      "running upload",
-    ],
+    ["a purge removes the parts of running uploads", "if (isLive(upload)) {", "if (false) {", "inline parts"],
     ["a purge aborts uploads outside its path", "if (isAtOrBelow(fileOf(name), prefix))", "", "running upload"],
     [
       "a purge aborts an upload that has begun again",

@@ -153,6 +153,18 @@ test.each([
   expect(await until(codeFrom(client.uploads.complete(upload, [part], {}, {})))).toBeUndefined();
 });
 
+test("a purge that aborts no upload reports the inline parts of an open one, and erases those of an aborted one", async () => {
+  const { cluster, client, until } = await collectingCluster();
+  const upload = await until(client.uploads.begin("/b/f", {}, ""));
+  await until(client.uploads.put(upload, 1, new Uint8Array(7).fill(1), { headers: () => ({}) }));
+  const content = () => cluster.disk(1).store.current(partName("/b/f", upload.id, 1))?.content?.length ?? 0;
+  const open = await until(client.purge("/b", ALL));
+  const keptBytes = content();
+  await until(client.uploads.abort(upload));
+  const aborted = await until(client.purge("/b", ALL));
+  expect([open.unfinishedBytes, keptBytes, aborted.unfinishedBytes, content()]).toEqual([7, 7, 0, 0]);
+});
+
 test("a dry run does not even remove a part whose upload has ended", async () => {
   const { client, until, put } = await collectingCluster();
   await until(put(partName("/b/f", "0".repeat(16), 1)));

@@ -20,6 +20,7 @@ import { orphanAgeMs } from "../../../core/cluster/retention/retention.ts";
 import { OPERATION_BUDGET_MS } from "../../../core/limits.ts";
 import { archivedAt, archivedCount, hasStayedOld, isArchived, newestArchived } from "../../../core/register/archived.ts";
 import { isLive } from "../../../core/register/head.ts";
+import { descriptionIn } from "../../../core/register/part.ts";
 import { readableHead } from "../../../core/wire/codec.ts";
 import type { Head, Version } from "../../../core/wire/generated/messages.ts";
 import { NOTHING_PURGED, type PurgeCounts, type PurgeScope } from "../../../core/wire/purge.ts";
@@ -79,7 +80,7 @@ export class Purge {
     const { trash, versions, uploads } = this.#scope;
     if (trash || versions) await this.#eachHead(this.#files(absent), absent, (path, head) => this.#purgeFile(path, head));
     if (uploads) await this.#eachHead(this.#internal(["upload", "multipart"]), absent, (name, head) => this.#abort(name, head));
-    if (uploads) await this.#eachHead(this.#internal(["part"]), absent, (name, head) => this.#removePart(name, head));
+    if (!this.#isAutomatic) await this.#eachHead(this.#internal(["part"]), absent, (name, head) => this.#purgePart(name, head));
     if (!this.#isOneFile) await this.#parts.replica.flush(); // the inline bytes of dropped versions go with the next commit (P23)
   }
 
@@ -213,11 +214,17 @@ export class Purge {
       this.counts.abortedUploads += 1;
   }
 
-  /** A part stays as long as its upload does. */
-  async #removePart(part: Path, head: Head): Promise<void> {
-    if (this.#scope.dryRun || !isLive(head) || isLive(await this.#parts.coordinator.settledHead(uploadOfPart(part), "settle")))
-      return;
-    await this.#parts.coordinator.remove(part, OPERATION_BUDGET_MS, head.current);
+  /** A part stays as long as its upload does. Like chunks, its inline bytes are counted or collected by every purge. */
+  async #purgePart(part: Path, head: Head): Promise<void> {
+    const { coordinator, maps } = this.#parts;
+    const { uploads, dryRun } = this.#scope;
+    const inlineBytes = descriptionIn(head.current) === undefined ? 0 : head.current.sizeBytes;
+    if (!isLive(head) || (!uploads && inlineBytes === 0)) return;
+    const upload = await coordinator.settledHead(uploadOfPart(part), "settle");
+    if (isLive(upload)) {
+      if (!(dryRun && aborts(this.#scope, upload)))
+        this.counts.unfinishedBytes += inlineBytes * replicasOf(maps.configurationOf(part)).length;
+    } else if (!dryRun) await coordinator.remove(part, OPERATION_BUDGET_MS, head.current);
   }
 
   // ----------------------------------------------------------------------------------------------------------- chunks
