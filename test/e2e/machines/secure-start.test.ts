@@ -81,8 +81,7 @@ test.each(
   }
   expect(statSync(file).mode & 0o777).toBe(0o600);
   expect(secretsIn(file).recoveryKey !== "").toBe(flags.length > 0);
-  for (const secret of [generated.secretKey, GIVEN.secretKey, "qdfs1-", "qdfs-recovery-"])
-    expect(log).not.toContain(secret);
+  for (const secret of [generated.secretKey, GIVEN.secretKey, "qdfs1-", "qdfs-recovery-"]) expect(log).not.toContain(secret);
 });
 
 test.if(LONG).each(["server", "up"] as const)("of `qdfs %s --json`, only `up` prints its generated secrets", async (command) => {
