@@ -76,3 +76,14 @@ test("a machine that boots with a clock that is ahead deletes nothing early, eve
   await until(set("/b", withRule({ expireAfterMs: 7 * DAY_MS })));
   expect(await leftAfter(MINUTE_MS)).toBe(1);
 });
+
+test("a new rule applies at once after a jump of the clock has been confirmed, and not before", async () => {
+  const { cluster, client, until, set, leftAfter } = await bucketWithFiles(1);
+  cluster.skewAllClocks(30 * DAY_MS);
+  await leftAfter(5_000);
+  await until(set("/b", withRule({ expireAfterMs: 7 * DAY_MS })));
+  expect(await leftAfter(MINUTE_MS)).toBe(1);
+  await until(client.confirmClock(cluster.runtime.clock.wallMs() + 30 * DAY_MS));
+  await until(set("/b", withRule({ expireAfterMs: 8 * DAY_MS })));
+  expect(await leftAfter(5_000)).toBe(0);
+});

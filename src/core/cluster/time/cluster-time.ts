@@ -81,8 +81,8 @@ export class ClusterTime {
   readonly #clock: Clock;
   readonly elapsedMs: () => number;
   readonly #startedMs: number;
-  /** The tracked time that the disk had at the start. */
-  readonly #storedMs: number | undefined;
+  /** The time of the start, as the disk had stored it, or as it follows from a confirmed clock. */
+  #storedMs: number | undefined;
   #checkedMs: number;
   #phase: Phase = { name: "new" };
   #state: ClockState = ClockState.UNCHECKED;
@@ -239,6 +239,7 @@ export class ClusterTime {
   confirm(): void {
     assert(this.#state === ClockState.JUMPED, "only a jump is confirmed");
     this.#trust(this.#clock.wallMs());
+    this.#storedMs = this.#trackedMs() - (this.elapsedMs() - this.#startedMs);
   }
 
   get #hasVote(): boolean {
