@@ -73,7 +73,7 @@ async function startWarm(setup: Setup, options: ServerOptions): Promise<Omit<Tri
 }
 
 /** Waits for the work that requests have left behind. Resolves with the CPU time of these processes and of all ended commands. */
-export async function usedWhenQuietMs(pids: readonly number[]): Promise<number> {
+async function usedWhenQuietMs(pids: readonly number[]): Promise<number> {
   let usedMs = Number.NEGATIVE_INFINITY;
   await waitUntil("the servers to become quiet", QUIET.periodMs, () => {
     const beforeMs = usedMs;

@@ -1,5 +1,6 @@
 /** The CPU time of what plain puts and gets leave out, beside MinIO. */
 import { randomBytes, randomInt } from "node:crypto";
+import { existsSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
@@ -13,7 +14,7 @@ import { type Section, say } from "../section.ts";
 import { waitUntil } from "../store.ts";
 import { MINIO } from "../stores/minio.ts";
 import { makeCertificate } from "../stores/three-machines.ts";
-import { compareWork, type Trial, usedWhenQuietMs } from "../trial.ts";
+import { compareWork, type Trial } from "../trial.ts";
 import { keyHeaders } from "./customer-keys.ts";
 import { shell, variablesOf } from "./jobs.ts";
 
@@ -162,17 +163,18 @@ async function buckets({ client, row, many }: Trial): Promise<void> {
 export const expiry: Section<"rounds" | "objects"> = {
   ...COMMON,
   summary: "the expiry of objects by a new lifecycle rule beside MinIO",
-  defaults: { rounds: 3, objects: 5_000 },
+  defaults: { rounds: 3, objects: 2_000 },
   async measure(scratch, settings) {
-    const work = async ({ isQdfs, client, row, pids }: Trial): Promise<void> => {
-      const isEmpty = async () => (await client.listPage({ prefix: `${PREFIX}old/`, "max-keys": "1" })).count === 0;
+    const work = async ({ isQdfs, setup, client, row }: Trial): Promise<void> => {
+      const minioFolder = join(setup.dataDir, "drive-1", OBJECTS, "old");
+      const page = { prefix: `${PREFIX}old/`, "max-keys": isQdfs ? "1" : "1000" };
+      const isEmpty = async () => (await client.listPage(page)).count === 0;
       await putObjects(client, { directory: "old", files: settings.objects }, KIB);
       if (isQdfs) await Bun.sleep(LOAD_FADES_MS);
       await row(`expiry of ${formatCount(settings.objects)} objects of 1 KiB`, 1, 1, async () => {
         await client.send("PUT", `/${BUCKET}?lifecycle=`, { body: EXPIRY });
-        // MinIO hides the expired objects that a listing meets, and deletes them in the background.
-        await waitUntil("the expiry", 250, isEmpty);
-        await usedWhenQuietMs(pids);
+        // A listing of MinIO hides the expired objects that it meets, and has some of them deleted in the background.
+        await waitUntil("the expiry", 250, async () => (await isEmpty()) && !existsSync(minioFolder));
       });
       await client.send("DELETE", `/${BUCKET}?lifecycle=`);
       if (!(await isEmpty())) throw new Error("objects are back without the rule, so they had not been deleted");
