@@ -62,11 +62,13 @@ test("settings without a rule begin no round", async () => {
   expect(round).not.toHaveBeenCalled();
 });
 
-test("rules apply soon after a restart", async () => {
+test("a second start with a clock that is ahead still leaves NTP its time", async () => {
   const { until, set, leftAfter, restartAfter } = await bucketWithFiles(1);
-  await until(set("/b", EXPIRED));
-  restartAfter(MINUTE_MS);
-  expect([await leftAfter(20_000), await leftAfter(15_000)]).toEqual([1, 0]);
+  await until(set("/b", withRule({ expireAfterMs: 7 * DAY_MS })));
+  restartAfter(30 * DAY_MS);
+  await leftAfter(MINUTE_MS);
+  restartAfter(30 * DAY_MS);
+  expect([await leftAfter(5 * MINUTE_MS), await leftAfter(15 * MINUTE_MS)]).toEqual([1, 0]);
 });
 
 test("a machine that boots with a clock that is ahead deletes nothing early, even by a new rule", async () => {
