@@ -104,7 +104,7 @@ test("the trash shows the version that restore brings back", async () => {
   expect(await cluster.rows(["restore", "/trash/a"])).toMatchObject([{ version: 4, restored: 2 }]);
   expect(await textOf(cluster, "/trash/a")).toBe("two");
   // Only of a deleted file is it clear which version is meant.
-  expect((await fails(cluster, Exit.USAGE, ["restore", "/trash/a"])).stderr).toContain("write /trash/a@V");
+  expect((await fails(cluster, Exit.USAGE, ["restore", "/trash/a"])).stderr).toContain("qdfs restore /trash/a@1");
   await fails(cluster, Exit.NOT_FOUND, ["restore", "/trash/never"]);
 });
 
