@@ -10,13 +10,14 @@ export function entryName(kind: string, name: string): string {
 
 /** The entries of `source` that `target` has got from an import, and has no more. */
 export function deletedSinceImport(target: Users, source: Users): ReadonlySet<string> {
-  return entriesOf(source).intersection(new Set(target.imported)).difference(entriesOf(target));
+  const [imported, present] = [new Set(target.imported), entriesOf(target)];
+  return new Set([...entriesOf(source)].filter((entry) => imported.has(entry) && !present.has(entry)));
 }
 
 /** Notes the entries of `source` that `merged` has. Returns the very argument if all of them are noted already. */
 export function withImportNoted(merged: Users, source: Users): Users {
-  const known = new Set(merged.imported);
-  const all = known.union(entriesOf(source).intersection(entriesOf(merged)));
+  const [known, present] = [new Set(merged.imported), entriesOf(merged)];
+  const all = new Set([...known, ...[...entriesOf(source)].filter((entry) => present.has(entry))]);
   return all.size === known.size ? merged : { ...merged, imported: [...all] };
 }
 
