@@ -87,6 +87,8 @@ test.each([
   ],
 ])("the loss of a file is recorded if %s", async (_, lose) => {
   await put("/plain/lost/a");
+  // The record covers the files that a SuperNode has heard of, and a listing waits for that.
+  await Array.fromAsync(store.client.list("/plain/lost"));
   const atMs = await moment();
   await lose("/plain/lost/a");
   expect(await lossIn(store, "/plain/lost", atMs, await store.client.clocks())).toMatchObject({ code: "INCOMPLETE" });
