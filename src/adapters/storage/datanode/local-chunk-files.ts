@@ -25,8 +25,8 @@ import { SEAL_BYTES, type SealingCipher, type SealingKey } from "../files/sealin
 import { chunkPath, sealedNameOf, stagingDirectory } from "./chunk-files.ts";
 import { ChunkOrder, runnablePerCore } from "./chunk-order.ts";
 
-/** All requests share the reader, so that it loads the C library only once. A process uses only one data directory. */
-const cached = new CachedReader();
+/** All requests for a data directory share a reader, which loads the C library once, and learns what the file system supports. */
+const readers = new Map<string, CachedReader>();
 const PROBE = new Uint8Array(1);
 /** How long the recent reads of each chunk past the page cache have taken together. 0: the first has not ended. */
 const directReadMs = new BoundedCache<ChunkId, number>(16_384);
@@ -64,6 +64,8 @@ export function localChunkFiles(
   const isCopied = noZeroCopy || key !== undefined;
   const staging = stagingDirectory(dataDir, diskId, key);
   if (!existsSync(staging)) return undefined;
+  const cached = readers.get(dataDir) ?? new CachedReader();
+  readers.set(dataDir, cached);
   /** The caller falls back to HTTP. If the disk is at fault, the DataNode then meets the same error, and reports it. */
   const failed = (error: unknown): undefined => {
     if (systemCode(error) === "") throw error;
