@@ -265,8 +265,8 @@ async function ended(server: ServerProcess): Promise<string> {
 /** Flushes of the DataNode on disk dn1. For each: a name, the files, and the size of a put that needs it. */
 const FLUSHES = [
   ["the log of node.db", /dn1.*node\.db-wal$/, 100],
-  ["the bytes of a chunk", /dn1.*chunks\/.*-0/, 200_000],
-  ["the name of a chunk", /dn1.*chunks\/..$/, 200_000],
+  ["the bytes of a chunk", /dn1.*chunks\/.*-0/, 400_000],
+  ["the name of a chunk", /dn1.*chunks\/..$/, 400_000],
 ] as const;
 
 test.skipIf(!canLosePower || !LONG)("a server whose flush fails ends before it acknowledges anything", async () => {
