@@ -5,6 +5,7 @@ import { once } from "../../../core/base/bytes.ts";
 import { sha256 } from "../../../core/base/checksum.ts";
 import { isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
 import type { ChunkId } from "../../../core/base/ids.ts";
+import { copyOf } from "../../../core/base/memory/buffer-pool.ts";
 import { otherLevelError } from "../../../core/cluster/levels/store-level.ts";
 import { CHUNK_STALL_MS } from "../../../core/limits.ts";
 import type { BulkClient, BulkHandler, ChunkRequest, Receipt, Runtime } from "../../../core/ports.ts";
@@ -51,12 +52,11 @@ export class MemoryBulkClient implements BulkClient {
       if (range !== undefined && range.start >= sizeBytes) throw new QdfsError("BAD_REQUEST", `the chunk has ${sizeBytes} bytes`);
       const whole = blob instanceof Blob ? blob : await blob.open();
       const part = range === undefined ? whole : whole.slice(range.start, range.end + 1);
-      const bytes = new Uint8Array(await part.arrayBuffer());
-      const target = allocate?.(bytes.length) ?? bytes;
-      if (target !== bytes) target.set(bytes);
-      return target;
+      return new Uint8Array(await part.arrayBuffer());
     });
-    return typeof answer === "function" ? await answer() : answer;
+    if (typeof answer === "function") return await answer();
+    // Only the answer that counts is written to the caller's memory, although a duplicated request runs twice.
+    return allocate === undefined ? answer : copyOf(answer, allocate);
   }
 
   async chunkDigest(http: string, chunk: ChunkId): Promise<string> {
