@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { KIB, MIB, SETTINGS_KNOWN_MS } from "../../../src/core/limits.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { KEY_A, withKey } from "../../support/customer-keys.ts";
-import { bytesOf } from "../../support/harness.ts";
+import { bytesOf, until } from "../../support/harness.ts";
 import { RELEASE_0_1_0, releaseOf } from "../../support/old-release.ts";
 import type { S3Key } from "../../support/s3-caller.ts";
 import type { Store } from "./store.ts";
@@ -241,6 +241,9 @@ export const STORED_DATA: readonly StoredData[] = [
       const [reader, writer] = [await create("reader", "reader"), await create("writer", "writer")];
       const revoked = await create("revoked", "writer");
       await store.ok([command[0], "revoke", "revoked"]);
+      // The gateways of early releases read the keys at most once a second, also for a key that they do not know.
+      const reads = async (key: S3Key) => (await store.s3.as(key).send("HEAD", "/keys/a", { keepalive: false })).ok;
+      await until(async () => (await reads(writer)) && !(await reads(revoked)), "the gateway has read the keys again");
       return async (store) => {
         const outside = { "GET /versions/parts": 403 };
         await expectStatuses(store, reader, { "GET /keys/a": 200, "PUT /keys/a": 403, ...outside });
