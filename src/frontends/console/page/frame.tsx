@@ -38,6 +38,8 @@ export function viewsFor({ isOperator, isManager }: Session): readonly View[] {
 interface FrameProps {
   /** Undefined for users, who see nothing of the cluster. */
   readonly status: Status | undefined;
+  /** The status could not be read again, so the sidebar tells nothing of it. */
+  readonly isStale: boolean;
   /** The id of the view that is highlighted in the sidebar. */
   readonly view: string;
   /** When this changes, the page scrolls to the top, and the heading gets the focus. */
@@ -45,7 +47,7 @@ interface FrameProps {
   readonly children: ComponentChildren;
 }
 
-export function Frame({ status, view, place, children }: FrameProps) {
+export function Frame({ status, isStale, view, place, children }: FrameProps) {
   const keys = useRef<HTMLDialogElement>(null);
   const main = useRef<HTMLElement>(null);
   const session = useSession();
@@ -68,7 +70,7 @@ export function Frame({ status, view, place, children }: FrameProps) {
     [view],
   );
   const away = status?.nodes.filter(({ severity }) => severity !== "note").length ?? 0;
-  const beside: Readonly<Record<string, string>> = { nodes: away > 0 ? `${away} down` : "" };
+  const beside: Readonly<Record<string, string>> = { nodes: away > 0 && !isStale ? `${away} down` : "" };
   return (
     <div class="frame">
       <header class="rail">
@@ -77,7 +79,9 @@ export function Frame({ status, view, place, children }: FrameProps) {
         </button>
         <div class="cluster">
           <Logo />
-          {status && <State severity={status.headline.severity}>{status.headline.short}</State>}
+          {status && (
+            <State severity={isStale ? "warning" : status.headline.severity}>{isStale ? "Unknown" : status.headline.short}</State>
+          )}
           {user !== undefined && <SignOut user={user} displayName={session.displayName} />}
         </div>
         <nav aria-label="Views">

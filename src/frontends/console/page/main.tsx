@@ -2,9 +2,9 @@
 import { render } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Session, Status } from "../models/model.ts";
+import { Loaded } from "./common/loaded.tsx";
 import { askOnce, resumeReads, useAnswer } from "./common/server.ts";
 import { SessionContext } from "./common/session.ts";
-import { timeOfDay } from "./common/times.ts";
 import { Frame, viewsFor } from "./frame.tsx";
 import { showSignIn } from "./sign-in.tsx";
 import { returnFromProvider, type SignOnFailure } from "./single-sign-on.ts";
@@ -13,9 +13,10 @@ import { View } from "./view.tsx";
 const AGAIN_MS = 1_000;
 
 function Page({ refusal }: { readonly refusal: SignOnFailure | undefined }) {
-  const { answer, failure, needsKey, atMs, again } = useAnswer("session", useLook(), AGAIN_MS);
+  const look = useAnswer("session", useLook(), AGAIN_MS);
+  const { stale, answer = stale, failure, needsKey = false, atMs, again } = look;
   const [view = "", ...rest] = useRoute();
-  const sentence = needsKey ? undefined : answer?.status?.headline.sentence;
+  const sentence = look.answer?.status?.headline.sentence;
   useEffect(() => {
     document.title = sentence ?? "qdfs";
   }, [sentence]);
@@ -46,13 +47,8 @@ function Page({ refusal }: { readonly refusal: SignOnFailure | undefined }) {
   const shown = isShown ? view : session.isOperator ? "" : "files";
   return (
     <SessionContext.Provider value={session}>
-      <Frame status={status} view={BELOW[shown] ?? shown} place={placeOf(view, rest)}>
-        {failure !== undefined && (
-          <p class="banner warning" role="status">
-            <strong>{failure}</strong> The data shown is from {timeOfDay(atMs)}. Retrying every second.
-          </p>
-        )}
-        <View status={status} view={shown} about={isShown ? rest.join("/") : ""} />
+      <Frame status={status} isStale={failure !== undefined} view={BELOW[shown] ?? shown} place={placeOf(view, rest)}>
+        <Loaded from={look}>{() => <View status={status} view={shown} about={isShown ? rest.join("/") : ""} />}</Loaded>
       </Frame>
     </SessionContext.Provider>
   );

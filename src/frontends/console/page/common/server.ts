@@ -1,5 +1,6 @@
 /** The browser's side of the web console's API. */
 import { useEffect, useState } from "preact/hooks";
+import type { ErrorCode } from "../../../../core/base/errors.ts";
 import { LATE_ANSWER_HEADER } from "../../models/model.ts";
 
 /** The server refused, or the cluster could not do it. The message is for people. */
@@ -18,6 +19,15 @@ export class Refusal extends Error {
 
 /** The user must sign in with the access key first. */
 class NeedsKey extends Refusal {}
+
+/** The thing does not exist, or the user may not see it. Asking again soon would not help. */
+class FinalRefusal extends Refusal {}
+
+const FINAL_CODES: readonly ErrorCode[] = ["ACCESS_DENIED", "NOT_ALLOWED", "NOT_FOUND", "BAD_USAGE", "BAD_PATH", "BAD_QUORUM"];
+
+export function isFinal(error: unknown): boolean {
+  return error instanceof FinalRefusal;
+}
 
 export type Query = Readonly<Record<string, string | number>> | readonly (readonly [name: string, value: string])[];
 
@@ -54,9 +64,9 @@ export async function askOnce<Answer>(call: string, query?: Query, options: Requ
   const response = await fetch(addressOf(call, query), { ...options, headers });
   const json = await response.json();
   const { ok, answer } = response.headers.has(LATE_ANSWER_HEADER) ? json : { ok: response.ok, answer: json };
-  if (!ok)
-    throw new (answer.details?.needsKey ? NeedsKey : Refusal)(answer.message, answer.details?.field, answer.details?.summary);
-  return answer;
+  if (ok) return answer;
+  const Kind = answer.details?.needsKey ? NeedsKey : FINAL_CODES.includes(answer.code) ? FinalRefusal : Refusal;
+  throw new Kind(answer.message, answer.details?.field, answer.details?.summary);
 }
 
 /** Makes an API call that changes something. `body` is sent as JSON. @throws as `ask` */
@@ -69,60 +79,78 @@ export function reasonOf(error: unknown): string {
   return error instanceof Refusal ? error.message : "This server does not answer.";
 }
 
-export interface QueryState<Answer> {
-  /** The latest answer. */
-  readonly answer: Answer | undefined;
-  /** The error of the latest request, if it failed. */
-  readonly failure: string | undefined;
-  readonly needsKey: boolean;
-  /** When the answer came, ms since 1970. */
+/** What is known of something on the server. `Loaded` shows each state. With no field but `atMs`, it is still loading. */
+export interface Reading<Answer> {
+  /** Only a current answer is here. */
+  readonly answer?: Answer | undefined;
+  /** Why there is no current answer. */
+  readonly failure?: string | undefined;
+  /** The last answer, after a failure that may pass. */
+  readonly stale?: Answer | undefined;
+  /** When the last answer came, ms since 1970. */
   readonly atMs: number;
+}
+
+export interface QueryState<Answer> extends Reading<Answer> {
+  readonly needsKey?: boolean;
   /** Asks again now. */
   readonly again: () => void;
 }
 
-interface Told<Answer> {
-  readonly key: string;
-  readonly answer?: Answer;
-  readonly failure?: string;
-  readonly needsKey?: boolean;
-  readonly atMs: number;
+/** What remains of a reading after a failed request. */
+export function afterFailure<Answer>({ answer, stale = answer, atMs }: Reading<Answer>, error: unknown): Reading<Answer> {
+  return { failure: reasonOf(error), stale: isFinal(error) ? undefined : stale, atMs };
 }
 
+const RETRY_MS = 5_000;
+/** A server that hangs causes no error, so a polled answer also becomes stale when the next one takes this long. */
+const OVERDUE_MS = 10_000;
+
 /**
- * A hook that fetches data when the component mounts, and whenever `key` changes. With `everyMs`, it also polls at that interval
- * after each answer, while the browser tab is visible. The server logs each refusal, so after the end of the session it waits
- * for a sign-in, or for the user to return from another tab in which it may have signed in.
+ * A hook that fetches data when the component mounts, whenever `key` changes, and again after a failure that may pass. With
+ * `everyMs`, it also polls at that interval after each answer, while the browser tab is visible. The server logs each refusal, so
+ * after the end of the session it waits for a sign-in, or for the user to return from another tab in which it may have signed in.
  */
 export function useAnswer<Answer>(key: string, question: () => Promise<Answer>, everyMs?: number): QueryState<Answer> {
-  const [told, tell] = useState<Told<Answer>>({ key, atMs: 0 });
+  const [told, tell] = useState<Reading<Answer> & { readonly key: string; readonly needsKey?: boolean }>({ key, atMs: 0 });
   const [times, setTimes] = useState(0);
   const again = (): void => setTimes((before) => before + 1);
   useEffect(() => {
-    let isWanted = true;
+    const ended = new AbortController();
+    const { signal } = ended;
     let timer: ReturnType<typeof setTimeout> | undefined;
-    const wait = (): void => {
-      if (isWanted && everyMs !== undefined) timer = setTimeout(() => (document.hidden ? wait() : again()), everyMs);
-    };
-    const fail = (error: unknown): void => {
-      if (!isWanted) return;
-      const needsKey = error instanceof NeedsKey;
-      tell((before) => ({ ...(before.key === key ? before : { key, atMs: 0 }), failure: reasonOf(error), needsKey }));
-      if (needsKey) {
-        addEventListener("focus", again);
-        void signedIn.promise.then(() => isWanted && again());
-      } else wait();
-    };
-    question().then((answer) => {
-      if (isWanted) tell({ key, answer, atMs: Date.now() });
-      wait();
-    }, fail);
-    return () => {
-      isWanted = false;
+    const after = (ms: number | undefined, action: () => void): void => {
       clearTimeout(timer);
-      removeEventListener("focus", again);
+      if (ms !== undefined) timer = setTimeout(action, ms);
+    };
+    const poll = (): void => (document.hidden ? document.addEventListener("visibilitychange", again, { signal }) : again());
+    const show = (error: unknown): void =>
+      tell((before) => ({
+        ...afterFailure(before.key === key ? before : { atMs: 0 }, error),
+        key,
+        needsKey: error instanceof NeedsKey,
+      }));
+    if (told.key === key && told.answer !== undefined && everyMs !== undefined)
+      after(OVERDUE_MS, () => show(new Refusal("This server has not answered yet.")));
+    question().then(
+      (answer) => {
+        if (signal.aborted) return;
+        tell({ key, answer, atMs: Date.now() });
+        after(everyMs, poll);
+      },
+      (error: unknown) => {
+        if (signal.aborted) return;
+        show(error);
+        if (!(error instanceof NeedsKey)) return after(isFinal(error) ? everyMs : Math.min(everyMs ?? RETRY_MS, RETRY_MS), poll);
+        clearTimeout(timer);
+        addEventListener("focus", again, { signal });
+        void signedIn.promise.then(() => signal.aborted || again());
+      },
+    );
+    return () => {
+      ended.abort();
+      clearTimeout(timer);
     };
   }, [key, times]);
-  const { answer, failure, needsKey = false, atMs } = told.key === key ? told : { atMs: 0 };
-  return { answer, failure, needsKey, atMs, again };
+  return { ...(told.key === key ? told : { atMs: 0 }), again };
 }
