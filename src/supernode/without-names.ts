@@ -1,6 +1,6 @@
 /**
  * What the SuperNode says about the cluster can contain names of files and chunks. Callers who may only see some directories get
- * the same answers without these names.
+ * the same answers without these names, and without the paths of the disks.
  */
 import { covers } from "../core/access/table.ts";
 import { nodeName } from "../core/base/ids.ts";
@@ -41,7 +41,7 @@ function withoutWorkerErrors<Server extends { readonly workers?: readonly Worker
 }
 
 function withoutDataDir(node: NodeStatus): NodeStatus {
-  return node.fileSystem ? { ...node, fileSystem: { ...node.fileSystem, dataDir: "" } } : node;
+  return { ...node, directory: "", ...(node.fileSystem && { fileSystem: { ...node.fileSystem, dataDir: "" } }) };
 }
 
 export function statusWithoutNames(status: StatusReply, grant: Grant | undefined): StatusReply {

@@ -1,9 +1,9 @@
 /**
  * The signature of the SuperNode in the maps of a secure cluster. With it, a DataNode can pass on a map (P5), but not forge one.
  *
- * An encoded map has three parts: what everybody may know, the signature, and the accounts. The signature covers the first part
- * and the SHA-256 of the last one, which it also contains. So a server can send the map without the accounts, and people can
- * still verify it.
+ * An encoded map has three parts: what everybody may know, the signature, and the accounts with the paths of the disks. The
+ * signature covers the first part and the SHA-256 of the last one, which it also contains. So a server can send the map without
+ * the last part, and people can still verify it.
  */
 import { createHash } from "node:crypto";
 import { NO_BYTES } from "../base/bytes.ts";
@@ -35,7 +35,7 @@ function textFor(known: Uint8Array, accounts: Uint8Array): Buffer {
  */
 export function signedMap(map: ClusterMap, sign: Sign, signAsFormer?: Sign): ClusterMap {
   const all = mapCodec.encode({ ...map, signature: null });
-  const known = mapCodec.encode({ ...map, signature: null, accounts: [] });
+  const known = mapCodec.encode({ ...map, signature: null, accounts: [], directories: [] });
   const accounts = sha256(all.subarray(known.length)); // fields are written in the order of their numbers
   const text = textFor(known, accounts);
   return { ...map, signature: { accounts, value: sign(text), former: signAsFormer?.(text) ?? NO_BYTES } };
@@ -76,12 +76,12 @@ export function checkSignature(map: ClusterMap, isSigned: IsSigned, isWhole: boo
 /** Cache of maps without their accounts, keyed by the full map, because many clients request the same one. */
 const shown = new WeakMap<ClusterMap, ClusterMap>();
 
-/** The same map without its accounts. Its signature stays valid. */
+/** The same map without its accounts and the paths of its disks. Its signature stays valid. */
 export function withoutAccounts(map: ClusterMap): ClusterMap {
   let rest = shown.get(map);
   if (rest === undefined) {
     const parts = map.signature ? partsOf(mapCodec.encode(map)) : undefined;
-    rest = parts === undefined ? { ...map, accounts: [] } : mapCodec.decode(parts.shown);
+    rest = parts === undefined ? { ...map, accounts: [], directories: [] } : mapCodec.decode(parts.shown);
     shown.set(map, rest);
   }
   return rest;

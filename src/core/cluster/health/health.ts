@@ -40,7 +40,13 @@ export function asReported(map: ClusterMap, status: Pick<StatusReply, "nodes" | 
     const { state, full } = reported.get(node.number) ?? node;
     return { ...node, full, state: alarmAbout(status, node.number, "unreachable", "elsewhere") ? NodeState.DOWN : state };
   });
-  return { ...map, nodes, health: new Map(status.nodes.flatMap(({ node, health }) => (health ? [[node.number, health]] : []))) };
+  const directories = status.nodes.map(({ node, directory = "" }) => ({ node: node.number, path: directory }));
+  return {
+    ...map,
+    nodes,
+    directories,
+    health: new Map(status.nodes.flatMap(({ node, health }) => (health ? [[node.number, health]] : []))),
+  };
 }
 
 /**

@@ -73,7 +73,8 @@ export function withStanding(map: ClusterMap, number: NodeNumber, standing: Stan
 export function withNodeRemoved(map: ClusterMap, { number, diskId }: Node): ClusterMap {
   assert(partitionsOf(map, number).length === 0, "a DataNode that holds partitions is not removed");
   const nodes = map.nodes.filter((node) => node.number !== number);
-  return { ...withoutAccount(map, nodeName(number)), nodes, gone: [...(map.gone ?? []), { number, diskId }] };
+  const directories = (map.directories ?? []).filter(({ node }) => node !== number);
+  return { ...withoutAccount(map, nodeName(number)), nodes, directories, gone: [...(map.gone ?? []), { number, diskId }] };
 }
 
 /** The map without the dead nodes that no partition names any more. */

@@ -2673,7 +2673,7 @@ function writeConfiguration(w: DirectWriter, m: Message): void {
   if (m.recovered != null) w.uint32(24).bool(m.recovered);
 }
 function readClusterMap(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", generation: 0, version: 0, policy: null, nodes: [], partitions: [], supernodes: [], waitingFor: "", nextNode: 0, gone: [], lives: [], restored: 0, security: null, restoredBy: "", members: [], leader: null, voters: [], nextMember: 0, storeLevel: 0, encrypted: false, weightsBySize: false, storage: null, signature: null, accounts: [] };
+  const m: Message = { clusterId: "", generation: 0, version: 0, policy: null, nodes: [], partitions: [], supernodes: [], waitingFor: "", nextNode: 0, gone: [], lives: [], restored: 0, security: null, restoredBy: "", members: [], leader: null, voters: [], nextMember: 0, storeLevel: 0, encrypted: false, weightsBySize: false, storage: null, signature: null, accounts: [], directories: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2701,6 +2701,7 @@ function readClusterMap(r: StrictReader, outer: number): Message {
       case 242: m.storage = m.storage == null && !r.merges ? readStorage(r, r.enter()) : r.merged(tag, m.storage, readStorage); break;
       case 8002: m.signature = m.signature == null && !r.merges ? readMapSignature(r, r.enter()) : r.merged(tag, m.signature, readMapSignature); break;
       case 8010: m.accounts.push(readAccount(r, r.enter())); break;
+      case 8018: m.directories.push(readNodeDirectory(r, r.enter())); break;
       default: r.skip(tag);
     }
   }
@@ -2733,6 +2734,24 @@ function writeClusterMap(w: DirectWriter, m: Message): void {
   if (m.storage != null) { w.uint32(242).fork(); writeStorage(w, m.storage); w.ldelim(); }
   if (m.signature != null) { w.uint32(8002).fork(); writeMapSignature(w, m.signature); w.ldelim(); }
   if (m.accounts != null) for (const value of m.accounts) { w.uint32(8010).fork(); writeAccount(w, value); w.ldelim(); }
+  if (m.directories != null) for (const value of m.directories) { w.uint32(8018).fork(); writeNodeDirectory(w, value); w.ldelim(); }
+}
+function readNodeDirectory(r: StrictReader, outer: number): Message {
+  const m: Message = { node: 0, path: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.node = r.uint32(); break;
+      case 18: m.path = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeNodeDirectory(w: DirectWriter, m: Message): void {
+  if (m.node != null) w.uint32(8).uint32(m.node);
+  if (m.path != null) w.uint32(18).string(m.path);
 }
 function readStorage(r: StrictReader, outer: number): Message {
   const m: Message = { k: 0, m: 0, dropCopiesAfterMs: 0, holders: [], dropTimeIsChosen: false };
@@ -3690,7 +3709,7 @@ function writeFollowReply(w: DirectWriter, m: Message): void {
   if (m.diskId != null) w.uint32(26).string(m.diskId);
 }
 function readJoinRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", number: 0, diskId: "", grpc: "", http: "", zone: "", weight: 0, capacityBytes: 0, version: "", mapGeneration: 0, mapVersion: 0, replicas: [], runs: [], alone: false, writtenAtMs: 0, life: "", entered: 0, hostId: "", tentative: false, encrypted: false };
+  const m: Message = { clusterId: "", number: 0, diskId: "", grpc: "", http: "", zone: "", weight: 0, capacityBytes: 0, version: "", mapGeneration: 0, mapVersion: 0, replicas: [], runs: [], alone: false, writtenAtMs: 0, life: "", entered: 0, hostId: "", tentative: false, encrypted: false, directory: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3714,6 +3733,7 @@ function readJoinRequest(r: StrictReader, outer: number): Message {
       case 98: m.hostId = r.string(); break;
       case 160: m.tentative = r.bool(); break;
       case 184: m.encrypted = r.bool(); break;
+      case 194: m.directory = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -3741,6 +3761,7 @@ function writeJoinRequest(w: DirectWriter, m: Message): void {
   if (m.tentative != null) w.uint32(160).bool(m.tentative);
   if (m.replicas != null) for (const value of m.replicas) { w.uint32(170).fork(); writeReplicaSet(w, value); w.ldelim(); }
   if (m.encrypted != null) w.uint32(184).bool(m.encrypted);
+  if (m.directory != null) w.uint32(194).string(m.directory);
 }
 function readJoinReply(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, map: null };
@@ -4539,11 +4560,12 @@ function writeStatusRequest(w: DirectWriter, m: Message): void {
   if (m.workers != null) w.uint32(640).bool(m.workers);
 }
 function readNodeStatus(r: StrictReader, outer: number): Message {
-  const m: Message = { node: null, files: 0, bytes: 0, capacityBytes: 0, leads: 0, opsPerSec: 0, catchingUp: 0, usedBytes: 0, savedBytes: 0, fileSystem: null, leftoverPartitions: 0, partitions: 0, badCopiesFound: 0, badCopiesRepaired: 0, olderCopiesFound: 0, suspicion: 0, flaps: 0, heldForMs: 0, freeBytes: 0, lacksInodes: false, lacksSimd: false, oldDatabase: null, version: "", peers: [], shards: 0, shardBytes: 0, rebuiltBytes: 0, health: null, mayHoldShards: false, workers: [] };
+  const m: Message = { node: null, directory: "", files: 0, bytes: 0, capacityBytes: 0, leads: 0, opsPerSec: 0, catchingUp: 0, usedBytes: 0, savedBytes: 0, fileSystem: null, leftoverPartitions: 0, partitions: 0, badCopiesFound: 0, badCopiesRepaired: 0, olderCopiesFound: 0, suspicion: 0, flaps: 0, heldForMs: 0, freeBytes: 0, lacksInodes: false, lacksSimd: false, oldDatabase: null, version: "", peers: [], shards: 0, shardBytes: 0, rebuiltBytes: 0, health: null, mayHoldShards: false, workers: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.node = m.node == null && !r.merges ? readNode(r, r.enter()) : r.merged(tag, m.node, readNode); break;
+      case 1202: m.directory = r.string(); break;
       case 16: m.files = r.uint64(); break;
       case 24: m.bytes = r.uint64(); break;
       case 32: m.capacityBytes = r.uint64(); break;
@@ -4611,6 +4633,7 @@ function writeNodeStatus(w: DirectWriter, m: Message): void {
   if (m.fileSystem != null) { w.uint32(890).fork(); writeFileSystemUse(w, m.fileSystem); w.ldelim(); }
   if (m.leftoverPartitions != null) w.uint32(896).uint32(m.leftoverPartitions);
   if (m.lacksSimd != null) w.uint32(1120).bool(m.lacksSimd);
+  if (m.directory != null) w.uint32(1202).string(m.directory);
 }
 function readNodeAlarm(r: StrictReader, outer: number): Message {
   const m: Message = { node: 0, alarm: null };
@@ -6504,6 +6527,7 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   ReplicaSet: { read: readReplicaSet, write: writeReplicaSet },
   Configuration,
   ClusterMap,
+  NodeDirectory: { read: readNodeDirectory, write: writeNodeDirectory },
   Storage: { read: readStorage, write: writeStorage },
   SetStorageRequest: { read: readSetStorageRequest, write: writeSetStorageRequest },
   SetStorageReply: { read: readSetStorageReply, write: writeSetStorageReply },
