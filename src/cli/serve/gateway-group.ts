@@ -171,7 +171,7 @@ class GatewayGroup implements Siblings {
         return this.cacheGroupId;
       }
       if (message.kind === "ready") ready.resolve(undefined);
-      else if (message.kind === "accessLog" || message.kind === "source") this.#own?.hear(message);
+      else if (message.kind === "accessLog" || message.kind === "source" || message.kind === "traffic") this.#own?.hear(message);
       else if (message.kind !== "start" && message.kind !== "ping") await this.#relay(message, member);
       return undefined;
     };

@@ -2,7 +2,7 @@
 import type { Client } from "../../client/client.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
-import { family, metric, type Sample } from "../../core/base/metrics/exposition.ts";
+import { family, labelValue, metric, type Sample } from "../../core/base/metrics/exposition.ts";
 import { asQdfsError } from "../../core/bucket-settings/bucket-error.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { BackgroundRead } from "../buckets/background-read.ts";
@@ -114,8 +114,6 @@ function minioMetrics(usage: Usage, version: MinioVersion): string {
 
 function samples({ buckets }: Usage, figure: keyof Figures): readonly Sample[] {
   return [...buckets].flatMap(([name, { [figure]: value }]): readonly Sample[] => {
-    // Any top-level directory is a bucket, so its name may need escapes.
-    const label = name.replace(/["\\]/g, "\\$&").replaceAll("\n", "\\n");
-    return value === undefined ? [] : [[`{bucket="${label}"}`, value]];
+    return value === undefined ? [] : [[`{bucket=${labelValue(name)}}`, value]];
   });
 }

@@ -41,7 +41,7 @@ export async function respond(
   const { method = "", url = "", rawHeaders } = request;
   const { expect, traceparent } = request.headers;
   const peer = peerOf(request);
-  const record = gateway.requestLog && newRecord("s3", method, peer.address);
+  const record = newRecord("s3", method, peer.address);
   const socket = new RequestSocket(request, requestMemory(), clock);
   let isAsked = expect === undefined;
   async function* body(): AsyncGenerator<Uint8Array> {
@@ -61,7 +61,11 @@ export async function respond(
   );
   if (answer.status < 400) onAccepted();
   onChecked();
-  meter.observe(method, answer.status, clock.monotonicMs() - startMs);
+  meter.answered(record, clock.monotonicMs() - startMs);
+  const end = (): void => {
+    meter.ended(record, startMs);
+    gateway.requestLog?.write(record, startMs);
+  };
   const headers = withUsualSpelling({ ...lengthOf(answer, method), ...sendable(answer.headers) });
   if (answer.statusText !== undefined) response.statusMessage = answer.statusText;
   // The client is still waiting to send its body. What it sends next could be the body or a new request, so the connection ends.
@@ -73,24 +77,24 @@ export async function respond(
     request.on("data", () => {}).resume();
   }
   // A client that holds back its body must not delay the record of its request.
-  if (record !== undefined && typeof answer.body !== "object") {
+  if (typeof answer.body !== "object") {
     record.sentBytes = method === "HEAD" ? 0 : Buffer.byteLength(answer.body ?? "");
-    gateway.requestLog?.write(record, startMs);
+    end();
   }
-  if (record !== undefined && typeof answer.body === "object") {
+  if (typeof answer.body === "object") {
     try {
       await send(response, socket, meter, answer, beforeEnd, record);
     } finally {
       if (record.sentBytes < Number(answer.headers["content-length"])) record.error = "IncompleteResponse";
-      gateway.requestLog?.write(record, startMs);
+      end();
     }
-  } else if (isAsked && isStillSending(request) && typeof answer.body !== "object") {
+  } else if (isAsked && isStillSending(request)) {
     memory.release();
     response.flushHeaders();
     if (answer.body) response.write(answer.body);
     await bodyEnd(request, timers);
     response.end();
-  } else await send(response, socket, meter, answer, beforeEnd);
+  } else await send(response, socket, meter, answer, beforeEnd, record);
 }
 
 function peerOf({ socket }: IncomingMessage): Pick<IncomingRequest, "address" | "tlsVersion"> {
@@ -125,7 +129,7 @@ async function* piecesOf(
   request: IncomingMessage,
   socket: RequestSocket,
   timers: Timers,
-  record?: RequestRecord,
+  record: RequestRecord,
 ): AsyncGenerator<Uint8Array> {
   // If the request were destroyed instead, Bun would answer with status 200.
   const watch = () => timers.after(S3_SILENT_MS, () => request.socket.destroy());
@@ -135,7 +139,7 @@ async function* piecesOf(
       cancel();
       socket.received();
       traffic.receivedBytes += piece.length;
-      if (record !== undefined) record.receivedBytes += piece.length;
+      record.receivedBytes += piece.length;
       yield piece;
       freeBytes(piece);
       cancel = watch();
@@ -157,7 +161,7 @@ async function send(
   meter: RequestMeter,
   { body, headers }: Answer,
   beforeEnd: () => Promise<void>,
-  record?: RequestRecord,
+  record: RequestRecord,
 ): Promise<void> {
   if (body === undefined || typeof body === "string") {
     socket.setWriting(true);
@@ -169,7 +173,7 @@ async function send(
   const count = (sentBytes: number, isZeroCopy = false): void => {
     traffic.sentBytes += sentBytes;
     if (isZeroCopy) meter.sentWithoutCopy(sentBytes);
-    if (record !== undefined) record.sentBytes += sentBytes;
+    record.sentBytes += sentBytes;
   };
   const sender = new BodySender(response, sizeBytes, count);
   try {

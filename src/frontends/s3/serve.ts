@@ -382,6 +382,7 @@ class S3Listener {
     if (news.kind === "certificate") this.#useCertificate(news.certificate);
     else if (news.kind === "accessLog") requestLog?.append(news.lines);
     else if (news.kind === "source") sources?.add(news.operation, news.source);
+    else if (news.kind === "traffic") this.#meter.buckets.merge(news.buckets, this.#options.runtime.clock.monotonicMs());
     else gateway.hear(news);
   }
 
@@ -415,9 +416,17 @@ class S3Listener {
   #ownMetrics(): string {
     const { runtime } = this.#options;
     const { client, cache, requestLog } = this.#parts;
-    const ofRequests = this.#meter.metrics() + requestMemory().metrics() + requestLogMetrics(requestLog);
+    const ofRequests = this.#meter.metrics() + this.#bucketTraffic() + requestMemory().metrics() + requestLogMetrics(requestLog);
     const ofWebhooks = webhookMetrics(this.#notifiers, client.timeMs());
     return ofRequests + (cache?.metrics() ?? "") + ofWebhooks + (this.#loop?.metrics() ?? "") + processMetrics(runtime.tracer);
+  }
+
+  /** A further gateway hands its counts to the first one, which gets them before it gets that gateway's metrics. */
+  #bucketTraffic(): string {
+    const { siblings, runtime } = this.#options;
+    if (isFirstOnPort(this.#options)) return this.#meter.buckets.metrics(runtime.clock.monotonicMs());
+    void siblings?.tell({ kind: "traffic", buckets: this.#meter.buckets.take() });
+    return "";
   }
 
   /** The metrics of all gateways on the port. */

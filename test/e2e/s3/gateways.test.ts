@@ -49,6 +49,8 @@ describe.if(IS_LINUX)("`qdfs server --gateways 3`", () => {
   test("every gateway reports the sum of all requests, and one start time", async () => {
     expect(await distinct(() => statusOf("HEAD", "/data/a"))).toEqual([200]);
     expect(await distinct(() => metric(HEADS))).toEqual([MANY]);
+    expect(await distinct(() => metric('qdfs_s3_requests_total{operation="HeadObject"}'))).toEqual([MANY]);
+    expect(await distinct(() => metric('qdfs_bucket_requests_total{bucket="#1"}'))).toEqual([MANY + 1]);
     expect(await metric("qdfs_s3_gateways")).toBe(3);
     expect(await metric("process_start_time_seconds")).toBeLessThan(Date.now() / 1_000);
   });

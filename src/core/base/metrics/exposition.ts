@@ -9,6 +9,11 @@ export function metric(name: string, help: string, samples: readonly Sample[]): 
   return family(name, help, name.endsWith("_total") ? "counter" : "gauge", samples);
 }
 
+/** Any text as the value of a label, with its quotes. */
+export function labelValue(text: string): string {
+  return `"${text.replace(/["\\]/g, "\\$&").replaceAll("\n", "\\n")}"`;
+}
+
 /** Histograms with the same name. The labels are as in `kind="read"`, or `""`. */
 export type Series = readonly (readonly [labels: string, histogram: Histogram])[];
 
@@ -89,7 +94,7 @@ export function sumExpositions(texts: readonly string[], unsummed?: RegExp): str
     if (families.has(name) && unsummed?.test(name)) continue;
     const family = families.get(name) ?? { comments, samples: new Map<string, number>() };
     families.set(name, family);
-    for (const [, series = "", value] of text.matchAll(/^(\w.*) (\S+)$/gm))
+    for (const [, series = "", value] of text.matchAll(/(?<=\n)(\w[^\n]*) (\S+)(?=\n)/g))
       family.samples.set(series, (family.samples.get(series) ?? 0) + Number(value));
   }
   const lineOf = ([series, value]: Sample): string => `${series} ${value}\n`;

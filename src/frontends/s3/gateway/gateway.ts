@@ -136,7 +136,7 @@ export interface IncomingRequest {
   readonly memory?: Reservation | undefined;
   /** If set, the body of the answer may have pinned bytes. */
   readonly pin?: PinChunk | undefined;
-  /** The gateway fills in what it finds out about the request. Undefined: nothing is logged. */
+  /** The gateway fills in what it finds out about the request. */
   readonly record?: RequestRecord | undefined;
   /** Called when the signature has been verified, or an unsigned request has been authorized. The body may still be unread. */
   readonly onAccepted?: (() => void) | undefined;
@@ -223,7 +223,8 @@ export class Gateway {
     let release: (() => void) | undefined;
     const recorded = (sent: Answer): Answer => {
       if (record === undefined) return sent;
-      record.client = this.arrivalOf(request ?? parseRequest(method, "/", rawHeaders), peer).address;
+      if (this.requestLog !== undefined)
+        record.client = this.arrivalOf(request ?? parseRequest(method, "/", rawHeaders), peer).address;
       recordExchange(record, request, sent);
       return sent;
     };

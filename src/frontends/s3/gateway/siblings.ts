@@ -3,6 +3,7 @@
  * connection, so they tell each other what a single gateway would know. src/cli/serve/gateway-group.ts carries the messages.
  */
 
+import type { Traffic } from "../bucket-traffic.ts";
 import type { EventSource } from "../webhooks/event-sources.ts";
 import type { ListenerNews } from "./listeners.ts";
 
@@ -18,6 +19,8 @@ export type News =
   | { readonly kind: "accessLog"; readonly lines: string }
   /** The client that has made a change. This is also only for the first gateway. */
   | { readonly kind: "source"; readonly operation: string; readonly source: EventSource }
+  /** The traffic of the buckets since the last such news, for the first gateway. */
+  | { readonly kind: "traffic"; readonly buckets: ReadonlyMap<string, Traffic> }
   | ListenerNews;
 
 /** A gateway, as the others on its port see it. */
