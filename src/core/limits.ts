@@ -299,3 +299,7 @@ export const PROVIDER_SESSION_MS_MAX: number = 7 * 24 * 3_600_000;
 /** The record of recent sign-ins has at most this many subjects, and shows each for this long. */
 export const RECENT_SIGN_INS_MAX = 1_000;
 export const RECENT_SIGN_IN_MS: number = 30 * 24 * 3_600_000;
+
+// ----------------------------------------------------------------------------------------------------- history
+/** The longest history that a bucket can keep: a hundred years. */
+export const KEEP_MS_MAX: number = 100 * 366 * 86_400_000;

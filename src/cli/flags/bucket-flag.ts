@@ -2,7 +2,7 @@
 import { Option } from "clipanion";
 import { QdfsError } from "../../core/base/errors.ts";
 import { parseDirectoryPath } from "../../core/base/path.ts";
-import { isBucketName } from "../../frontends/buckets/bucket-name.ts";
+import { brokenNameRule, isBucketName } from "../../frontends/buckets/bucket-name.ts";
 import type { WantedBucket } from "../../host/provisioning/wanted-buckets.ts";
 
 const ACCESS: ReadonlyMap<string, boolean | undefined> = new Map([
@@ -29,7 +29,7 @@ export function bucketOption() {
 export function parseBucket(text: string, source = "--bucket"): WantedBucket {
   const [, name = "", access = ""] = /^([^:]*)(.*)$/s.exec(text) ?? [];
   const refusal = (why: string) => new QdfsError("BAD_USAGE", `${source} cannot take ${JSON.stringify(text)}: ${why}`);
-  if (!isBucketName(name)) throw refusal("the name of a bucket has 3 to 63 lower-case letters, digits, hyphens and dots");
+  if (!isBucketName(name)) throw refusal(`t${brokenNameRule(name).slice(1, -1)}`);
   if (!ACCESS.has(access)) throw refusal("only :public or :private may follow the name");
   return { name, publicRead: ACCESS.get(access) };
 }

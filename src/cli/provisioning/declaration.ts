@@ -2,10 +2,10 @@
 
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
-import { parseSize } from "../../core/base/units.ts";
+import { typedFolder } from "../../core/base/typed-path.ts";
 import { webhookIn } from "../../core/bucket-settings/notification-rules.ts";
-import { BUCKET_NAME_RULE, isBucketName } from "../../frontends/buckets/bucket-name.ts";
-import { parseKeep } from "../../frontends/buckets/bucket-options.ts";
+import { brokenNameRule, isBucketName } from "../../frontends/buckets/bucket-name.ts";
+import { parseKeep, parseQuota } from "../../frontends/buckets/bucket-options.ts";
 import { isViewName, VIEW_NAME_RULE } from "../../frontends/buckets/view-name.ts";
 import { grantOfPath } from "../../frontends/iam/grants/stored.ts";
 import { allowsAnonymous } from "../../frontends/iam/policy/decide.ts";
@@ -147,7 +147,7 @@ class Fields {
 
 function bucketIn(fields: Fields, name: string, { webhooks, buckets }: Surroundings): Partial<Values<"buckets">> {
   const { place } = fields;
-  if (!isBucketName(name)) throw place.mistake(BUCKET_NAME_RULE);
+  if (!isBucketName(name)) throw place.mistake(brokenNameRule(name));
   if (isViewName(name)) throw place.mistake(VIEW_NAME_RULE);
   const policy = fields.get("policy", (given, at) => (isOff(given) ? null : parsePolicy(policyText(given, at), name)));
   // `aws s3api get-bucket-policy` shows `public = "read"` as a statement.
@@ -157,7 +157,7 @@ function bucketIn(fields: Fields, name: string, { webhooks, buckets }: Surroundi
     "public-acls": fields.get("public-acls", oneOf("ignore", "honor")),
     versions: fields.get("versions", toggle),
     trash: fields.get("trash", toggle),
-    quota: fields.get("quota", (given, at) => (isOff(given) ? null : parseSize(amount(given, at)))),
+    quota: fields.get("quota", (given, at) => (isOff(given) ? null : parseQuota(amount(given, at)))),
     strict: fields.get("strict", toggle),
     "leading-slashes": fields.get("leading-slashes", oneOf("drop", "keep")),
     keep: fields.get("keep", (given, at) => (isOff(given) ? 0 : parseKeep(amount(given, at)))),
@@ -270,9 +270,8 @@ function names(given: unknown, place: Place): readonly string[] {
   return [...new Set(items.map((item) => item.trim()))].sort();
 }
 
-/** Accepts `photos`, `/photos/2026`, `s3://photos/` and `photos/2026/*`. */
 function grants(given: unknown, place: Place): readonly string[] {
-  const paths = names(given, place).map((one) => `/${one.replace(/^s3:\/\/|^\//, "").replace(/\/\*?$/, "")}/`);
+  const paths = names(given, place).map(typedFolder);
   return [...new Set(paths.map(grantOfPath))].sort();
 }
 

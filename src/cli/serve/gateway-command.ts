@@ -4,6 +4,7 @@ import { Option } from "clipanion";
 import { parseAddressRange } from "../../core/base/address-range.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { processMemoryBytes } from "../../core/base/memory/memory-budget.ts";
+import { typedOrigin } from "../../core/base/web-address.ts";
 import type { S3Options } from "../../frontends/s3/serve.ts";
 import { secretOfVariable } from "../../host/local/small-file.ts";
 import { accessLogOf, accessLogOptions } from "../flags/access-log-flags.ts";
@@ -139,14 +140,9 @@ function parseProxies(text: string): string {
   );
 }
 
-/** Normalizes a CORS origin to the form that browsers send: lower case, no slash, no default port. @throws QdfsError BAD_USAGE */
+/** @throws QdfsError BAD_USAGE */
 function parseOrigin(text: string): string {
-  const origin = text
-    .trim()
-    .toLowerCase()
-    .replace(/\/$/, "")
-    .replace(/^(http:.*):80$|^(https:.*):443$/, "$1$2");
-  if (origin === "*" || (/^[a-z][a-z\d+.-]*:\/\/[\w.:*[\]-]+$/.test(origin) && origin.split("*").length <= 2)) return origin;
-  const forms = "*, or an origin with at most one *, as in https://app.example.com or http://localhost:*";
-  throw new QdfsError("BAD_USAGE", `--cors-origin takes ${forms}, not ${JSON.stringify(text)}`);
+  const { origin, mistake } = typedOrigin(text);
+  if (mistake === undefined) return origin;
+  throw new QdfsError("BAD_USAGE", `--cors-origin cannot take ${JSON.stringify(text)}: ${mistake}`);
 }

@@ -21,3 +21,19 @@ export function likelyMistake(path: string): string | undefined {
   if (/\/\s|\s$/.test(path)) return "A space at the start or the end of a name is a part of that name.";
   return undefined;
 }
+
+/** The prefix of keys that a text stands for in a bucket. It may be a whole path, which must then begin with `/` or a scheme. */
+export function typedPrefix(text: string, bucket: string): { readonly prefix: string; readonly mistake: string | undefined } {
+  const typed = text.trim().replace(/(?<=\/)\*$/, "");
+  const path = typedPath(typed);
+  if (path === `/${typed}` || !`${path}/`.startsWith(`/${bucket}/`))
+    return { prefix: typed, mistake: prefixMistake(typed, bucket) };
+  return { prefix: path.slice(bucket.length + 2), mistake: likelyMistake(path) };
+}
+
+/** As `likelyMistake`, for a prefix of the keys in a bucket. */
+export function prefixMistake(prefix: string, bucket: string): string | undefined {
+  if (prefix.startsWith(`${bucket}/`)) return "A prefix begins after the name of the bucket.";
+  if (typedPath(prefix) !== `/${prefix.trimStart()}`) return "A prefix begins without a slash, a scheme or the name of a bucket.";
+  return likelyMistake(`/${prefix}`);
+}

@@ -39,14 +39,12 @@ export function isUsersAccount(name: string | undefined, accessKey: string | und
   return name === USERS_ACCOUNT && accessKey?.startsWith(USERS_ACCESS_KEY_PREFIX) === true;
 }
 
-/** A valid account name: one word of at most 64 characters that does not look like the name of a server. */
-const NAME = /^(?!(?:dn-|sn-)?\d+$)[\w.@-]{1,64}$/;
-
-/** @throws QdfsError BAD_REQUEST */
+/** The name of a token or an S3 key is one word that does not look like the name of a server. @throws QdfsError BAD_REQUEST */
 export function validateAccountName(name: string): void {
-  if (NAME.test(name)) return;
-  const advice = "use up to 64 letters and digits, and not the name of a server";
-  throw new QdfsError("BAD_REQUEST", `a token cannot be called ${JSON.stringify(name)}: ${advice}`);
+  const refusal = (why: string) =>
+    new QdfsError("BAD_REQUEST", `a key or a token cannot be called ${JSON.stringify(name)}: ${why}`);
+  if (!/^[\w.@-]{1,64}$/.test(name)) throw refusal("use 1 to 64 ASCII letters, digits and the signs - _ . @, without spaces");
+  if (/^(?:dn-|sn-)?\d+$/.test(name)) throw refusal("numbers and names such as dn-1 stand for servers");
 }
 
 /**

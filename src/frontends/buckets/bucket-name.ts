@@ -2,7 +2,12 @@ const NAME = /^(?!\d+\.\d+\.\d+\.\d+$)(?!.*\.\.)[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]
 /** MinIO's clients also accept capital letters, underscores and colons in the name of a bucket that exists. */
 const LEGACY_NAME = /^(?!\d+\.\d+\.\d+\.\d+$)(?!.*(\.\.|\.-|-\.))[a-z0-9][\w.:-]{1,61}[a-z0-9]$/i;
 
-export const BUCKET_NAME_RULE = "The name of a bucket has 3 to 63 lower-case letters, digits, hyphens and dots.";
+/** The rule that an invalid name breaks, as a sentence. */
+export function brokenNameRule(name: string): string {
+  if (!/^[a-z0-9.-]{3,63}$/.test(name)) return "The name of a bucket has 3 to 63 lower-case letters, digits, hyphens and dots.";
+  if (/^[.-]|[.-]$/.test(name)) return "The name of a bucket begins and ends with a letter or a digit.";
+  return `The name of a bucket cannot ${name.includes("..") ? "have two dots in a row" : "look like an IP address"}.`;
+}
 
 /** Whether S3 allows a new bucket to have this name. */
 export function isBucketName(name: string): boolean {

@@ -1,15 +1,15 @@
 /** The user-facing settings of a bucket, as the command line and the web console name them. */
 
 import { QdfsError } from "../../core/base/errors.ts";
-import { DAY_MS, parseDuration, parseSize } from "../../core/base/units.ts";
+import { parseDuration, parseSize } from "../../core/base/units.ts";
 import { publicAclsOption, withIgnoredAcls } from "../../core/bucket-settings/acl-consent.ts";
 import { aclsInForce, type BucketSettings } from "../../core/bucket-settings/settings.ts";
+import { KEEP_MS_MAX } from "../../core/limits.ts";
 import type { Buckets } from "./buckets.ts";
 import { statusOf } from "./versions.ts";
 
 /** The margin of a shorter window would not cover the differences between clocks. */
 const KEEP_MS_MIN = 60_000;
-const KEEP_MS_MAX = 100 * 366 * DAY_MS;
 
 export interface ShownOptions {
   /** `custom`: a policy or an ACL grants something to everybody. */
@@ -56,6 +56,8 @@ export function parseOptions(typed: TypedOptions): BucketOptions {
   const publicRead = choice("--public", access, "read", "none");
   const isVersioned = choice("--versions", versions, "on", "off");
   const hasTrash = choice("--trash", trash, "on", "off");
+  const quotaBytes = quota === undefined ? undefined : parseQuota(quota);
+  if (quotaBytes === 0) throw new QdfsError("BAD_USAGE", ZERO_QUOTA);
   if (hasTrash === false && isVersioned !== undefined)
     throw new QdfsError("BAD_USAGE", "--trash off cannot be combined with --versions");
   return {
@@ -65,15 +67,23 @@ export function parseOptions(typed: TypedOptions): BucketOptions {
     hasTrash,
     isStrict: choice("--strict", strict, "on", "off"),
     dropsSlashes: choice("--leading-slashes", leadingSlashes, "drop", "keep"),
-    quotaBytes: quota === undefined ? undefined : quota.trim() === "off" ? null : parseSize(quota),
+    quotaBytes,
   };
+}
+
+/** MinIO takes 0 for no quota, so it is not clear what somebody means by it. A stored quota of 0 stays in force. */
+export const ZERO_QUOTA = "a quota of 0 would refuse every upload. For no quota, write off";
+
+/** Null stands for no quota. @throws QdfsError BAD_USAGE */
+export function parseQuota(typed: string): number | null {
+  return /^(?:off|none)$/i.test(typed.trim()) ? null : parseSize(typed);
 }
 
 /** The value of `--keep` in milliseconds, which is 0 for "off". @throws QdfsError BAD_USAGE */
 export function parseKeep(typed: string): number {
-  const keepMs = typed.trim() === "off" ? 0 : parseDuration(typed);
+  const keepMs = /^(?:off|none)$/i.test(typed.trim()) ? 0 : parseDuration(typed);
   if (keepMs === 0 || (keepMs >= KEEP_MS_MIN && keepMs <= KEEP_MS_MAX)) return Math.round(keepMs);
-  throw new QdfsError("BAD_USAGE", "--keep takes a duration from 1m to 100y, such as 30d, or off");
+  throw new QdfsError("BAD_USAGE", "the history can be kept for 1m to 100y, such as 30d, or be off");
 }
 
 function choice(flag: string, value: string | undefined, yes: string, no: string): boolean | undefined {

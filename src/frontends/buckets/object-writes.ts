@@ -16,7 +16,7 @@ import { type BucketSettings, decodeSettings, defaultSettings, type ObjectLock }
 import { LOCK } from "../../core/cluster/retention/locks.ts";
 import { countsOldVersions, isCovered, isKeeping, ownKeepMs } from "../../core/cluster/retention/mirror-keep.ts";
 import { dateAtMs } from "../../core/cluster/time/steps.ts";
-import { BUCKET_NAME_RULE, bucketOf, isBucketName } from "./bucket-name.ts";
+import { brokenNameRule, bucketOf, isBucketName } from "./bucket-name.ts";
 import type { Buckets } from "./buckets.ts";
 import { currentVersion, isSupersededAt } from "./versions.ts";
 
@@ -276,7 +276,7 @@ function checkName(rules: WriteRules, bucket: string, path: string): void {
   if (rules.existingBucket && (bucket === "" || path === `/${bucket}/`))
     throw new BucketError("InvalidBucketName", "Files and folders must be in a bucket. Open or create a bucket first.");
   if (rules.validBucketName && !isBucketName(bucket)) {
-    const message = `Nothing can be added to ${JSON.stringify(bucket)}, because it is not a valid bucket. ${BUCKET_NAME_RULE}`;
+    const message = `Nothing can be added to ${JSON.stringify(bucket)}, because it is not a valid bucket. ${brokenNameRule(bucket)}`;
     throw new BucketError("InvalidBucketName", message, { BucketName: bucket });
   }
 }

@@ -3,6 +3,7 @@
 import type { Action } from "../iam/policy/actions.ts";
 import { bucketPolicy, putBucketPolicy, removeBucketPolicy, setPublic } from "./access/bucket-policy.ts";
 import { changeGrant, listGrants } from "./access/grants.ts";
+import { keyAccess } from "./access/key-access.ts";
 import { ownFolders } from "./access/own-folders.ts";
 import { publicAccess, publicPrefixes, regionsAt } from "./access/public-prefixes.ts";
 import { folderReach, moveAccess, possibleMoves } from "./access/reach.ts";
@@ -96,6 +97,7 @@ export const ADMIN_CALLS: readonly (readonly [name: string, call: Call])[] = [
   ["POST move-access", auditingCall(possibleMoves, moveAccess)],
   ["GET grants", serviceAccountCall(listGrants)],
   ["POST grant", serviceAccountCall(changeGrant)],
+  ["GET key-access", auditingCall(async () => {}, keyAccess)],
   ["GET own-folders", perKeyCall((request) => ownFolders(request, path(request.query)))],
   ["POST own-secret", ownSecretCall(users.changeOwnSecret)],
   ["GET users", managerCall(users.listUsers)],

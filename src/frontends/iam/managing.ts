@@ -23,6 +23,9 @@ export function isManager(context: CallerContext): boolean {
   return isRootAccount(caller.owner) && hasAllRights && !hasExpired(caller, nowMs);
 }
 
+/** Why a manager's change is refused if it would no longer be a manager afterwards, because it could not undo that. */
+export const LOCKS_OUT = "This would end your own right to manage users. Another administrator can make this change.";
+
 /** Whether the caller is a user that signs with its own secret, and no policy denies it the actions on service accounts. */
 export function mayManageOwnServiceAccounts(context: CallerContext): boolean {
   return mayActOnItself("ManageOwnServiceAccounts", context);

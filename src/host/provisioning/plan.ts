@@ -2,6 +2,7 @@
 
 import { untilUncached } from "../../client/cluster/cache-group.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
+import { likelyMistake } from "../../core/base/typed-path.ts";
 import { SETTINGS_KNOWN_MS } from "../../core/limits.ts";
 import type { ProvisionRecord } from "../../frontends/buckets/provision-record.ts";
 import { type AccessReport, NO_ACCESS_CHANGE } from "../../frontends/iam/gains/report.ts";
@@ -209,7 +210,7 @@ function withoutRemovedUsers(
 function patternWarnings({ kind, name, values }: Entry): readonly string[] {
   if (kind !== "users" && kind !== "groups") return [];
   return [...(values.read ?? []), ...(values.write ?? [])]
-    .filter((grant) => /[*?]|\$\{/.test(grant))
+    .filter((grant) => grant.includes("${") || likelyMistake(`/${grant}`) !== undefined)
     .map((grant) => `the grant ${JSON.stringify(grant)} of ${name} means a folder of exactly that name. Patterns need a policy`);
 }
 

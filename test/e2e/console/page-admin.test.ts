@@ -141,6 +141,9 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
     await fill("Largest size", "plenty");
     await press("Save");
     await blamed("Largest size", "plenty");
+    await fill("Largest size", "0");
+    await press("Save");
+    await blamed("Largest size", "refuse every upload");
     await fill("Largest size", "5 GiB");
     await press("Save");
     await told("Gateways apply it");
@@ -299,7 +302,7 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
     await page.getByText("Clients use another address").press("Enter");
     await fill("S3 endpoint for clients", "s3.example.com");
     await press("Use this endpoint");
-    await blamed("S3 endpoint for clients", "Enter a URL");
+    await blamed("S3 endpoint for clients", "must begin with http://");
     await fill("S3 endpoint for clients", "https://s3.example.com/");
     await press("Use this endpoint");
     await press("rclone");

@@ -116,9 +116,7 @@ describe.if(LONG && BROWSER !== undefined)("single sign-on with Keycloak", () =>
       await press(anna, client);
       const text = await anna.locator(".connect code").last().innerText();
       // rclone refuses to start with AWS_CA_BUNDLE.
-      expect(await guide.run(`${trusting()}\n${client === "rclone" ? "unset AWS_CA_BUNDLE" : ""}\n${text}`)).toMatch(
-        / home\/?$/m,
-      );
+      expect(await guide.run(`${trusting()}\n${client === "rclone" ? "unset AWS_CA_BUNDLE" : ""}\n${text}`)).toMatch(/a\.txt/);
     }
     expect([await flawsOf(anna), await isTooWide(anna)]).toEqual([[], false]);
   });

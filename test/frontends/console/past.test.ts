@@ -128,6 +128,8 @@ test.if(LONG && findBrowser("Chromium") !== undefined)("the page keeps, shows an
   await press("Edit History");
   await fill("Keep the past for", "30d");
   await press("Save");
+  await shows("Only the command qdfs bucket set can shorten");
+  await press("Keep the past");
   await shows("The past is exact since");
   await Bun.sleep(1_000); // The field has whole seconds, and begins with the present time.
   await page.getByRole("link", { name: "Browse the past" }).click();

@@ -91,6 +91,7 @@ const FILE_CASES: Cases = {
   },
   "POST remove-unchanged-files": { needs: ["DeleteObject"], body: [{ ...file, version: 1 }] },
   "POST temporary-key": { needs: "provider", query: { ttl: "1h" } },
+  "GET key-access": { needs: "session" },
   "GET sharing": { needs: "session" },
   "POST link": { needs: ["GetObject"], query: file, body: "endpoint=http://s3.example.com&ttl=1h" },
 };

@@ -70,6 +70,7 @@ test.each([
   ["tags", { tags: "=1" }],
   ["above", { above: "big" }],
   ["below", { below: "0" }],
+  ["below", { above: "2 MiB", below: "1 MiB" }],
   ["keepOld", { keepOld: "-1" }],
   ["abortDays", { abortDays: "1", tags: "a=b" }],
   ["markers", { markers: "on", above: "1" }],
@@ -81,7 +82,9 @@ test.each([
 test.each([
   ["origins", { origins: "" }],
   ["origins", { origins: "https://*.*.example.com" }],
-  ["origins", { origins: "https://example.com/" }],
+  ["origins", { origins: "https://example.com/shop" }],
+  ["headers", { headers: "Content-Type:" }],
+  ["exposed", { exposed: "x-amz-*" }],
   ["methods", { methods: "GET PATCH" }],
   ["headers", { headers: "x-*-*" }],
   ["maxAge", { maxAge: "soon" }],

@@ -7,7 +7,7 @@ import { formatCount, formatMany, isoTime } from "../../../core/base/units.ts";
 import { formatCompleteness, mirrorTrouble } from "../../../core/doctor/mirrors.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { formatMirror, mirrorRow } from "../../../core/views/mirrors.ts";
-import { isBucketName } from "../../../frontends/buckets/bucket-name.ts";
+import { brokenNameRule, isBucketName } from "../../../frontends/buckets/bucket-name.ts";
 import { COPY_LACKS, Mirrors, noMirror } from "../../../frontends/buckets/mirrors.ts";
 import { KEEP_DEFAULT_MS } from "../../../frontends/s3/mirror/keep.ts";
 import { author } from "../../../host/local/author.ts";
@@ -325,7 +325,7 @@ function parseBucket(typed: string): string {
   const name = typed.replace(/^\/|\/$/g, "");
   if (isBucketName(name)) return name;
   throw new QdfsError("BAD_USAGE", `${JSON.stringify(typed)} is not the name of a bucket`, {
-    hint: "a name has 3 to 63 lower-case letters, digits, hyphens and dots",
+    hint: brokenNameRule(name),
   });
 }
 

@@ -3,7 +3,7 @@
  * share is ever edited. A service account has only one policy, which gets the statements.
  */
 
-import { markerOf } from "../../../core/base/register-name.ts";
+import { typedFolder } from "../../../core/base/typed-path.ts";
 import type { FolderGrant } from "../../../core/views/reach.ts";
 import { bucketOf } from "../../buckets/bucket-name.ts";
 import { grantsIn, NO_ACCESS, withGrant } from "../../iam/grants/statements.ts";
@@ -13,6 +13,7 @@ import * as changes from "../../iam/users/changes.ts";
 import { isSamePolicy, policyNamed } from "../../iam/users/named-policies.ts";
 import type { ConsoleRequest } from "../requests/call.ts";
 import { changedMeanwhile, fieldError, fingerprintOf, type SentFields } from "../requests/fields.ts";
+import { folderMistake } from "../requests/mistyped.ts";
 
 /** Folders whose names have no ASCII letters all give a policy the same name. Beyond this count, a digest tells them apart. */
 const NAMESAKES_MAX = 9;
@@ -28,12 +29,15 @@ interface WantedGrant {
  * @throws QdfsError BAD_USAGE
  */
 export async function wantedGrant(
-  { rights, buckets, by }: ConsoleRequest,
+  request: ConsoleRequest,
   { path: typed = "", level = "read" }: SentFields<"path" | "level">,
 ): Promise<WantedGrant> {
-  const path = markerOf(typed.replace(/^\/?/, "/"));
+  const { rights, buckets, by } = request;
+  const path = typedFolder(typed);
   if (level === "none") return { path, level: undefined };
   if (level !== "read" && level !== "write") throw fieldError("level", "The level must be read, write or none.");
+  const mistake = await folderMistake(request, path);
+  if (mistake !== undefined) throw fieldError("path", `There is no such folder. ${mistake}`);
   const bucket = bucketOf(`${path}file`) ?? typed;
   const known = rights.isManager ? await buckets.list() : await rights.visibleBuckets();
   if (!known.some(({ name }) => name === bucket) || /[*?$]/.test(bucket))

@@ -25,9 +25,10 @@ export async function createServiceAccount(request: ConsoleRequest, owner: Owner
   const user = userIn(request, owner);
   const { accessKey, secretKey } = drawKey(request.runtime.random);
   const sent = await fieldsIn(request, [...SETTINGS, "path", "level"]);
-  if (sent.path && sent.policy?.trim()) throw fieldError("path", "Limit the key either to a folder or by a policy, not both.");
+  const hasPath = Boolean(sent.path?.trim());
+  if (hasPath && sent.policy?.trim()) throw fieldError("path", "Limit the key either to a folder or by a policy, not both.");
   const add = addAs(owner, user, accessKey, { ...settingsIn(request, sent), secretKey });
-  const grant = sent.path ? await wantedGrant(request, sent) : undefined;
+  const grant = hasPath ? await wantedGrant(request, sent) : undefined;
   if (grant !== undefined) await requireReachedBy(request, user, grant.path);
   const limit = grant !== undefined && setGrantOfKey(owner, accessKey, grant);
   await changeUsers(request, FIELDS, add, limit);

@@ -1,7 +1,8 @@
 /** The web console's API calls for users, groups and named policies. All but `changeOwnSecret` are for managers. */
-import { QdfsError } from "../../../core/base/errors.ts";
 import { isSameSecret } from "../../../core/base/same-secret.ts";
+import { typedFolder } from "../../../core/base/typed-path.ts";
 import type { SignInListing } from "../../../core/views/people.ts";
+import { bucketOf } from "../../buckets/bucket-name.ts";
 import { readUsers, UserAdministration } from "../../iam/users/administration.ts";
 import * as changes from "../../iam/users/changes.ts";
 import { describeDifferences } from "../../iam/users/differences.ts";
@@ -55,7 +56,7 @@ export async function createUser(request: ConsoleRequest, name: string): Promise
     changes.addUser(name, secretKey),
     policy !== "" && changes.attachPolicies({ user: name }, [policy]),
     group !== "" && joining(group, name),
-    Boolean(sent.path) && setGrant({ user: name }, await wantedGrant(request, sent)),
+    Boolean(sent.path?.trim()) && setGrant({ user: name }, await wantedGrant(request, sent)),
   );
   return { accessKey: name, secretKey };
 }
@@ -63,7 +64,6 @@ export async function createUser(request: ConsoleRequest, name: string): Promise
 export async function changeUser(request: ConsoleRequest, name: string): Promise<object> {
   const sent = await fieldsIn(request, ["status", "add-policy", "remove-policy", "add-group", "remove-group"]);
   const { status, "add-group": joined, "remove-group": left } = sent;
-  if (status !== undefined) requireOther(request, name, "change your own status");
   return await changeUsers(
     request,
     { NoSuchPolicy: "add-policy", LimitExceeded: "add-policy", NoSuchGroup: "add-group" },
@@ -97,7 +97,6 @@ export async function changeOwnSecret(request: ConsoleRequest, name: string): Pr
 }
 
 export async function removeUser(request: ConsoleRequest, name: string): Promise<object> {
-  requireOther(request, name, "delete yourself");
   return await changeUsers(request, {}, changes.removeUser(name));
 }
 
@@ -157,15 +156,19 @@ export async function removePolicy(request: ConsoleRequest, name: string): Promi
   return await changeUsers(request, {}, changes.removePolicy(name));
 }
 
-export async function can({ client, runtime, query }: ConsoleRequest): Promise<AccessDecision> {
+export async function can({ client, runtime, query, buckets }: ConsoleRequest): Promise<AccessDecision> {
   const [accessKey, action] = [text(query, "accessKey"), text(query, "action")];
   const conditions = {
     delimiter: query.get("delimiter") || undefined,
     sourceIp: query.get("sourceIp") || undefined,
     tls: isOn("tls", query.get("tls") ?? "off"),
   };
+  const resource = query.get("resource")?.trim() ?? "";
   try {
-    return await explainAccess(client, runtime, { accessKey, action, resource: query.get("resource") ?? "", ...conditions });
+    const decision = await explainAccess(client, runtime, { accessKey, action, resource, ...conditions });
+    const bucket = bucketOf(typedFolder(resource));
+    if (bucket === undefined || (await buckets.list()).some(({ name }) => name === bucket)) return decision;
+    return { ...decision, reason: `${decision.reason} There is no bucket called ${JSON.stringify(bucket)}.` };
   } catch (error) {
     throw error instanceof QuestionError ? markedError(error, error.field) : error;
   }
@@ -181,8 +184,4 @@ function policyChanges(holder: changes.Holder, added: string | undefined, remove
     added !== undefined && changes.attachPolicies(holder, [added]),
     removed !== undefined && changes.detachPolicies(holder, [removed]),
   ];
-}
-
-function requireOther({ rights }: ConsoleRequest, name: string, action: string): void {
-  if (name === rights.user) throw new QdfsError("WRONG_STATE", `You cannot ${action}. Another administrator can do that.`);
 }

@@ -1,5 +1,6 @@
 /** The web console's API calls for a bucket's lifecycle rules, CORS rules, notifications and default retention. */
 
+import { typedPrefix } from "../../../core/base/typed-path.ts";
 import { requestedLock } from "../../../core/bucket-settings/binding.ts";
 import type { BucketSettings } from "../../../core/bucket-settings/settings.ts";
 import { checkedMode, defaultRetention } from "../../s3/gateway/object-lock.ts";
@@ -7,6 +8,7 @@ import type { Notification, Retention, ShownRule } from "../models/admin-model.t
 import type { ConsoleRequest } from "../requests/call.ts";
 import { atField, fieldError, fieldsIn, parseField } from "../requests/fields.ts";
 import { recordValues } from "../requests/logged-change.ts";
+import { isInUse } from "../requests/mistyped.ts";
 import { CORS_FORM } from "./cors-form.ts";
 import { LIFECYCLE_FORM } from "./lifecycle-form.ts";
 import { text } from "./query.ts";
@@ -17,14 +19,19 @@ export async function lifecycleRules({ buckets }: ConsoleRequest, name: string):
 }
 
 export async function putLifecycleRule(request: ConsoleRequest, name: string): Promise<object> {
-  const sent = await fieldsIn(request, LIFECYCLE_FORM.names);
-  const [start] = [`/${name}/`, `s3://${name}/`].filter((one) => `${sent.prefix}/`.startsWith(one));
-  if (start !== undefined || sent.prefix?.startsWith("/")) {
-    const meant = sent.prefix?.slice(start?.length ?? 1);
-    const advice = meant ? `Write ${JSON.stringify(meant)}.` : "Leave it empty for the whole bucket.";
-    throw fieldError("prefix", `A prefix begins without a slash and without the bucket's name. ${advice}`);
-  }
+  const typed = await fieldsIn(request, LIFECYCLE_FORM.names);
+  const sent = typed.prefix === undefined ? typed : { ...typed, prefix: await checkedPrefix(request, name, typed.prefix) };
   return await changeLifecycle(request, name, (rules) => withRule(LIFECYCLE_FORM, rules, request.query.get("seen"), sent));
+}
+
+/** @throws QdfsError BAD_USAGE: the prefix looks mistyped, and no key begins with it */
+async function checkedPrefix(request: ConsoleRequest, name: string, typed: string): Promise<string> {
+  const { prefix, mistake } = typedPrefix(typed, name);
+  if (mistake === undefined || (await isInUse(request, `/${name}/${prefix}`))) return prefix;
+  const advice = typed.trim().startsWith(`${name}/`)
+    ? ` For a folder that is also called ${name}, write /${name}/${prefix}.`
+    : "";
+  throw fieldError("prefix", `This prefix would match nothing. ${mistake}${advice}`);
 }
 
 export async function removeLifecycleRule(request: ConsoleRequest, name: string): Promise<object> {

@@ -45,6 +45,8 @@ export const LIFECYCLE_FORM: RuleForm<LifecycleRule> = {
     if (others.some((other) => other.id === id)) throw fieldError("id", "Another rule has this name.");
     if (expireAfterMs !== undefined && expireFromMs !== undefined)
       throw fieldError("expireDate", "Objects expire either after some days or on a date, not both.");
+    if ((rule.aboveBytes ?? -1) + 1 >= (rule.belowBytes ?? Number.POSITIVE_INFINITY))
+      throw fieldError("below", "No object has a size between these two limits.");
     rule = {
       ...rule,
       // 0 means that only the number of old versions counts.

@@ -90,6 +90,8 @@ export interface ShownRule {
   readonly title: string;
   /** What the rule does, in sentences. */
   readonly summary: string;
+  /** A clause for each part of the rule that never matches. */
+  readonly warnings?: readonly string[];
   readonly fields: FormFields;
 }
 

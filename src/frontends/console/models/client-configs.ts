@@ -2,6 +2,20 @@
 
 import { shellCommand } from "../../../core/base/shell.ts";
 import { isLoopback } from "../../../core/base/units.ts";
+import { type Reach, reachBy } from "../../../core/views/reach.ts";
+
+/** The answer to `GET /api/key-access`. */
+export interface KeyAccess {
+  /** Undefined: the caller has not signed in with a key. */
+  readonly accessKey?: string | undefined;
+  /** The marker of the bucket or folder in which the key may do the most. Null: there is none. */
+  readonly folder: string | null;
+  readonly reach: Reach;
+  readonly mayCreateBuckets: boolean;
+}
+
+/** Its bucket need not exist. */
+export const FULL_ACCESS = { folder: "/backups/", reach: reachBy(() => "all"), mayCreateBuckets: true } satisfies KeyAccess;
 
 export interface Connection {
   readonly endpoint: string;
@@ -10,8 +24,6 @@ export interface Connection {
   readonly secretKey: string;
   /** Only temporary keys have one. */
   readonly sessionToken?: string;
-  /** The bucket for restic's repository. */
-  readonly bucket: string;
 }
 
 export interface ClientConfig {
@@ -21,15 +33,20 @@ export interface ClientConfig {
   readonly text: string;
 }
 
-/** No secret is an argument of a program, where other users could see it. Each text ends with a test request. */
-export function clientConfigs({
-  endpoint,
-  region,
-  accessKey,
-  secretKey,
-  sessionToken,
-  bucket,
-}: Connection): readonly ClientConfig[] {
+/**
+ * No secret is an argument of a program, where other users could see it. Each text ends with a test request, if there is a
+ * harmless one that the key may make. A client that cannot work with the key is left out.
+ */
+export function clientConfigs(connection: Connection, { folder, reach, mayCreateBuckets }: KeyAccess): readonly ClientConfig[] {
+  const { endpoint, region, accessKey, secretKey, sessionToken } = connection;
+  const [, bucket = "", prefix = ""] = /^\/([^/]+)\/(.*)$/s.exec(folder ?? "") ?? [];
+  const place = `${bucket}/${prefix}`;
+  const listsFolder = reach.list !== "none" && !(mayCreateBuckets && folder === FULL_ACCESS.folder);
+  const isWriteOnly = reach.write !== "none" && reach.read === "none";
+  const listing = (ofFolder: string, ofBuckets: string): readonly string[] =>
+    listsFolder ? [ofFolder] : isWriteOnly ? [] : [ofBuckets];
+  const lists = listsFolder ? `, and lists ${place}` : isWriteOnly ? "" : ", and lists the buckets";
+  const checksBucket = mayCreateBuckets && prefix === "";
   const tokens = sessionToken === undefined ? [] : [sessionToken];
   const credentials = [
     shellCommand`export AWS_ACCESS_KEY_ID=${accessKey}`,
@@ -38,40 +55,56 @@ export function clientConfigs({
     shellCommand`export AWS_DEFAULT_REGION=${region}`,
   ];
   const remote = { TYPE: "s3", PROVIDER: "Other", ENDPOINT: endpoint, REGION: region, ENV_AUTH: "true" };
+  // Before an upload rclone tries to create the bucket, and afterwards it reads the object.
+  const limits = { ...(!checksBucket && { NO_CHECK_BUCKET: "true" }), ...(isWriteOnly && { NO_HEAD: "true" }) };
   // `mc alias set` has no argument for a session token.
   const alias =
     sessionToken === undefined
       ? shellCommand`printf '%s\\n' ${accessKey} ${secretKey} | mc alias set --api S3v4 qdfs ${endpoint}`
       : shellCommand`export MC_HOST_qdfs=${endpoint.replace("//", `//${accessKey}:${secretKey}:${sessionToken}@`)}`;
+  const restic = {
+    client: "restic",
+    about: `Run this in a shell. It asks for a new password, and creates a repository in ${place}restic.`,
+    text: [...credentials, shellCommand`export RESTIC_REPOSITORY=${`s3:${endpoint}/${place}restic`}`, "restic init"],
+  };
   return [
     {
       client: "aws",
-      about: "Run this in a shell. It configures the AWS CLI for that shell, and lists the buckets.",
-      text: [...credentials, shellCommand`export AWS_ENDPOINT_URL=${endpoint}`, 'aws --endpoint-url "$AWS_ENDPOINT_URL" s3 ls'],
+      about: `Run this in a shell. It configures the AWS CLI for that shell${lists}.`,
+      text: [
+        ...credentials,
+        shellCommand`export AWS_ENDPOINT_URL=${endpoint}`,
+        // `aws s3 ls` fails for an empty folder.
+        ...listing(
+          shellCommand`aws --endpoint-url "$AWS_ENDPOINT_URL" s3api list-objects-v2 --bucket ${bucket} --prefix=${prefix} --delimiter / --max-items 10`,
+          'aws --endpoint-url "$AWS_ENDPOINT_URL" s3 ls',
+        ),
+      ],
     },
     {
       client: "rclone",
-      about:
-        "Run this in a shell. It defines the remote “qdfs” for that shell, and lists the buckets. If the key may not create buckets, add --s3-no-check-bucket. If it has access to only a folder, end the path with a slash, as in qdfs:photos/2024/.",
+      about: [
+        `Run this in a shell. It defines the remote “qdfs” for that shell${lists}.`,
+        ...(prefix === "" ? [] : ["End the path of the folder with a slash."]),
+        ...(isWriteOnly ? ["The key may only upload, so copy with --no-check-dest."] : []),
+      ].join(" "),
       text: [
         ...credentials,
-        ...Object.entries(remote).map(([name, value]) => shellCommand`export RCLONE_CONFIG_QDFS_${name}=${value}`),
-        "rclone lsd qdfs:",
+        ...Object.entries({ ...remote, ...limits }).map(
+          ([name, value]) => shellCommand`export RCLONE_CONFIG_QDFS_${name}=${value}`,
+        ),
+        ...listing(shellCommand`rclone lsf ${`qdfs:${place}`}`, "rclone lsd qdfs:"),
       ],
     },
     {
       client: "mc",
-      about: "Run this in a shell. It creates or replaces the alias “qdfs”, and lists the buckets.",
-      text: [alias, "mc ls qdfs"],
+      about: `Run this in a shell. It creates or replaces the alias “qdfs”${lists}.`,
+      text: [alias, ...listing(shellCommand`mc ls ${`qdfs/${place}`}`, "mc ls qdfs")],
     },
-    {
-      client: "restic",
-      about: `Run this in a shell. It asks for a new password, and creates a repository in the bucket “${bucket}”.`,
-      text: [...credentials, shellCommand`export RESTIC_REPOSITORY=${`s3:${endpoint}/${bucket}/restic`}`, "restic init"],
-    },
+    ...(Object.values(reach).includes("none") ? [] : [restic]),
     {
       client: "boto3",
-      about: "This Python program lists the buckets.",
+      about: `This Python program creates a client${lists}.`,
       text: [
         "import boto3",
         "",
@@ -84,7 +117,10 @@ export function clientConfigs({
         `    aws_secret_access_key=${JSON.stringify(secretKey)},`,
         ...tokens.map((token) => `    aws_session_token=${JSON.stringify(token)},`),
         ")",
-        'print([bucket["Name"] for bucket in s3.list_buckets()["Buckets"]])',
+        ...listing(
+          `print(s3.list_objects_v2(Bucket=${JSON.stringify(bucket)}, Prefix=${JSON.stringify(prefix)}, Delimiter="/").get("Contents", []))`,
+          'print([bucket["Name"] for bucket in s3.list_buckets()["Buckets"]])',
+        ),
       ],
     },
   ].map(({ text, ...rest }) => ({ ...rest, text: text.join("\n") }));
@@ -92,16 +128,15 @@ export function clientConfigs({
 
 /**
  * The S3 endpoint as a client on the browser's machine reaches it. A gateway that listens on all addresses is reached under the
- * host name of the web console. Empty if the browser is elsewhere and the gateway listens on loopback, as behind a proxy.
+ * host name of the web console. Empty if a proxy is in between: the browser is elsewhere and the gateway listens on loopback,
+ * or only the console has HTTPS.
  */
-export function reachableEndpoint(endpoint: string, consoleHost: string): string {
-  const isLocal = (host = ""): boolean => isLoopback(host.replace(/^\[|\]$/g, ""));
-  if (isLocal(URL.parse(endpoint)?.hostname) && !isLocal(consoleHost)) return "";
-  return endpoint.replace(/(?<=\/\/)(0\.0\.0\.0|\[::\])(?=:)/, consoleHost);
+export function reachableEndpoint(endpoint: string, page: Pick<URL, "hostname" | "protocol">): string {
+  if (isLocalUrl(endpoint) && !isLocalUrl(`http://${page.hostname}`)) return "";
+  const guessed = endpoint.replace(/(?<=\/\/)(0\.0\.0\.0|\[::\])(?=:)/, page.hostname);
+  return guessed !== endpoint && !endpoint.startsWith("https:") && page.protocol === "https:" ? "" : guessed;
 }
 
-/** The endpoint that a user has typed, without a final slash. Undefined: S3 clients could not use it. */
-export function parseEndpoint(text: string): string | undefined {
-  const url = URL.parse(text.trim());
-  return url !== null && /^https?:$/.test(url.protocol) && url.href === `${url.origin}/` ? url.origin : undefined;
+export function isLocalUrl(url: string): boolean {
+  return isLoopback(URL.parse(url)?.hostname.replace(/^\[|\]$/g, "") ?? "");
 }

@@ -10,7 +10,7 @@ import type { Clock } from "../../../core/ports.ts";
 import { idOf, keptVersions, NULL } from "../../buckets/versions.ts";
 import { Authorizer } from "../../iam/authorize.ts";
 import { type Arrival, type CallerContext, contextFor } from "../../iam/condition-values.ts";
-import { isManager, mayChangeOwnSecret, mayManageOwnServiceAccounts } from "../../iam/managing.ts";
+import { isManager, LOCKS_OUT, mayChangeOwnSecret, mayManageOwnServiceAccounts } from "../../iam/managing.ts";
 import { permissionFor, type RequiredPermission } from "../../iam/needs.ts";
 import type { ClusterAccess } from "../../iam/owners.ts";
 import { isRead } from "../../iam/policy/actions.ts";
@@ -206,7 +206,12 @@ export class SignedInUser implements Principal {
       const current = this.#parts.findIn(new UserDirectory(users), context.nowMs);
       if (current?.sessionBinding !== this.#parts.caller.sessionBinding || !hasRight(this.#contextOf(current)))
         throw notManager();
-      return change(users, context);
+      const after = change(users, context);
+      if (!this.rights.isManager) return after;
+      const next = this.#parts.findIn(new UserDirectory(after), context.nowMs);
+      // Whoever ends its own session of a provider can sign in again.
+      if (next === undefined ? current.provider !== undefined : isManager(this.#contextOf(next))) return after;
+      throw new QdfsError("WRONG_STATE", LOCKS_OUT);
     };
   }
 }

@@ -5,6 +5,7 @@ import type { Client } from "../../../client/client.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { formatDuration } from "../../../core/base/units.ts";
 import { uriEncoded } from "../../../core/base/uri.ts";
+import { parseGatewayUrl } from "../../../core/base/web-address.ts";
 import { S3_PRESIGNED_SEC_MAX } from "../../../core/limits.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { refuseSealed } from "../../../core/register/sealed.ts";
@@ -40,7 +41,7 @@ export async function shareLink(
   runtime: Pick<Runtime, "clock" | "random">,
   { path, endpoint, region, lifetimeMs, key, ofUser, session }: WantedLink,
 ): Promise<ShareLink> {
-  const { origin, host } = parseEndpoint(endpoint);
+  const { origin, host } = new URL(parseGatewayUrl(endpoint));
   const lifetimeSec = Math.floor(lifetimeMs / 1_000);
   if (lifetimeSec < 1 || lifetimeSec > S3_PRESIGNED_SEC_MAX)
     throw new QdfsError("BAD_USAGE", `a link lasts from 1 s to ${formatDuration(S3_PRESIGNED_SEC_MAX * 1_000)}`);
@@ -80,12 +81,4 @@ async function lacksUtf8Label(client: Client, path: string, type: string, sizeBy
   const { body } = await client.get(path, { range: { start: 0, end: SAMPLE_BYTES - 1 } });
   const sample = Buffer.concat(await Array.fromAsync(body));
   return !new TextDecoder().decode(sample, { stream: sizeBytes > SAMPLE_BYTES }).includes("\uFFFD");
-}
-
-/** @throws QdfsError BAD_USAGE */
-function parseEndpoint(text: string): URL {
-  const url = URL.parse(text.trim());
-  if (url !== null && /^https?:$/.test(url.protocol) && url.href === `${url.origin}/`) return url;
-  const form = "write it as in http://10.0.0.5:9000, without a path";
-  throw new QdfsError("BAD_USAGE", `${JSON.stringify(text)} is not the address of a gateway: ${form}`);
 }

@@ -8,7 +8,7 @@ import { userAuthor } from "../../../core/cluster/user-authors.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import type { Callers } from "../../iam/callers.ts";
 import type { Arrival, CallerContext } from "../../iam/condition-values.ts";
-import { isManager, mayManageOwnServiceAccounts } from "../../iam/managing.ts";
+import { isManager, LOCKS_OUT, mayManageOwnServiceAccounts } from "../../iam/managing.ts";
 import type { ClusterAccess, Owners } from "../../iam/owners.ts";
 import type { Signer } from "../../iam/sessions.ts";
 import { UserDirectory } from "../../iam/user-directory.ts";
@@ -169,7 +169,11 @@ export class AdminApi implements AdminEndpoint {
     const change: AdminCall["change"] = async (wanted) => {
       const checked: Change = (before, changeContext) => {
         checkAgain(before, changeContext.nowMs);
-        return wanted(before, changeContext);
+        const after = wanted(before, changeContext);
+        if (caller.kind !== "user" || !known.isManager) return after;
+        const next = new UserDirectory(after).get(caller.name, changeContext.nowMs);
+        if (next !== undefined && isManager({ ...context, signer: { ...context.signer, caller: next } })) return after;
+        throw new AdminError("XMinioIAMActionNotAllowed", LOCKS_OUT);
       };
       const result = await (callers.register ?? noAccount()).change(checked, { by, isS3Key: (name) => owners.hasKeyNamed(name) });
       if (result.before !== result.after) runtime.log.info("the users were changed", { by, ...changedNames(result) });

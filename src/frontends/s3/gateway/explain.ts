@@ -4,6 +4,7 @@ import { isIP } from "node:net";
 import type { Client } from "../../../client/client.ts";
 import type { AccessDecision, AccessQuestion } from "../../../client/user-types.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
+import { typedPath } from "../../../core/base/typed-path.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { Authorizer } from "../../iam/authorize.ts";
 import { contextFor } from "../../iam/condition-values.ts";
@@ -69,7 +70,9 @@ function permissionOf({ action: spelled, resource = "" }: AccessQuestion): { nee
   const action = ACTIONS.find((one) => one.toLowerCase() === spelled.toLowerCase().replace(/^s3:/, ""));
   if (action === undefined)
     throw new QuestionError("action", `${JSON.stringify(spelled)} is not an S3 action such as GetObject or ListBucket`);
-  const [, bucket = "", rest = ""] = /^\/?([^/]*)\/?(.*)$/s.exec(resource) ?? [];
+  const [, bucket = "", rest = ""] = /^\/([^/]*)\/?(.*)$/s.exec(typedPath(resource)) ?? [];
+  if (/^\s*\w+:\/\//.test(`${bucket}/${rest}`))
+    throw new QuestionError("resource", "write BUCKET/KEY, without the server's address");
   if (action === "ListAllMyBuckets") {
     if (resource !== "") throw new QuestionError("resource", `${action} applies to no bucket`);
   } else if (bucket === "" || (isOfObjects(action) && rest === ""))

@@ -186,6 +186,14 @@ describe("a gateway", () => {
     expect(await call(root, "DELETE del-config-kv", "us-east-1")).toBe("501 NotImplemented");
   });
 
+  test("keeps a manager from locking itself out through a group", async () => {
+    await using s3 = await withUsers();
+    const update = (fields: object) => outcomeOf(signed(s3.gateway, CHIEF, "PUT update-group-members"), JSON.stringify(fields));
+    expect(await update({ group: "staff", members: ["chief"] })).toBe("200");
+    expect(await update({ group: "staff", groupStatus: "disabled" })).toContain("XMinioIAMActionNotAllowed");
+    expect(await update({ group: "guests", members: ["anna"], groupStatus: "disabled" })).toBe("200");
+  });
+
   test.if(LONG)("refuses the change of a manager who loses its rights while it sends the body", async () => {
     await using s3 = await withUsers();
     const { url, method, headers } = signed(s3.gateway, CHIEF, "PUT update-group-members");

@@ -1,11 +1,12 @@
 /** The summary of one bucket. A setting that the user may not read is left out. */
 
-import { formatRoundSize } from "../../../../core/base/units.ts";
+import { formatRoundSize, formatSize, parseSize } from "../../../../core/base/units.ts";
 import { SETTING_ACTIONS, type SettingAction } from "../../models/admin-model.ts";
 import type { MeasuredBucket } from "../../models/model.ts";
 import { ConfirmButton } from "../common/dialog.tsx";
-import { Choice, type Fields, Input } from "../common/form.tsx";
-import { Failure, leaveWith } from "../common/notice.tsx";
+import { Choice, type Fields, Input, ifValid, type Question } from "../common/form.tsx";
+import { Loaded } from "../common/loaded.tsx";
+import { leaveWith } from "../common/notice.tsx";
 import { routeOf } from "../common/routes.ts";
 import { ask, post, Refusal, useAnswer } from "../common/server.ts";
 import { useSession } from "../common/session.ts";
@@ -18,10 +19,12 @@ import { CorsSetting, LifecycleSetting, NotificationSetting } from "./bucket-rul
 import { SpaceSection } from "./bucket-space.tsx";
 
 export function OneBucket({ name }: { readonly name: string }) {
-  const { answer: bucket, failure, again, atMs } = useAnswer(name, () => ask<MeasuredBucket>("bucket", { name }));
+  const read = useAnswer(name, () => ask<MeasuredBucket>("bucket", { name }));
+  const { again, atMs } = read;
+  const known = read.answer ?? read.stale;
   const { isOperator, isManager } = useSession();
-  const may = (action: SettingAction): boolean => bucket?.allowed.includes(action) === true;
-  const about = bucket?.createdAtMs ? `Bucket, created ${when(bucket.createdAtMs)}` : "Bucket";
+  const may = (action: SettingAction): boolean => known?.allowed.includes(action) === true;
+  const about = known?.createdAtMs ? `Bucket, created ${when(known.createdAtMs)}` : "Bucket";
   return (
     <>
       <SummaryHeader list={["#/buckets", "All buckets"]} icon="bucket" name={name} about={about}>
@@ -30,31 +33,34 @@ export function OneBucket({ name }: { readonly name: string }) {
           Browse files
         </a>
       </SummaryHeader>
-      <Failure>{failure}</Failure>
-      {bucket !== undefined && (
-        <>
-          <SpaceSection bucket={bucket} onChange={again} />
-          <Cards>
-            <Card heading="Access and events">
-              <PublicSetting bucket={bucket} onChange={again} />
-              {may("GetBucketPolicy") && <PolicySetting bucket={bucket} changedAtMs={atMs} onChange={again} />}
-              {may("GetBucketCORS") && <CorsSetting name={name} mayChange={may("PutBucketCORS")} />}
-              {may("GetBucketNotification") && <NotificationSetting name={name} />}
-            </Card>
-            <Card heading="What is kept">
-              <Versioning bucket={bucket} onChange={again} />
-              {isOperator && <PastSetting name={name} onChange={again} />}
-              {may("GetBucketObjectLockConfiguration") && <RetentionSetting bucket={bucket} />}
-              {may("GetLifecycleConfiguration") && <LifecycleSetting name={name} mayChange={may("PutLifecycleConfiguration")} />}
-              {isManager && <Quota bucket={bucket} onChange={again} />}
-              {isManager && <StrictRules bucket={bucket} onChange={again} />}
-            </Card>
-          </Cards>
-          {bucket.allowed.length < SETTING_ACTIONS.length && (
-            <p class="soft">To see or change the other settings of this bucket, ask an administrator.</p>
-          )}
-        </>
-      )}
+      <Loaded from={read}>
+        {(bucket) => (
+          <>
+            <SpaceSection bucket={bucket} onChange={again} />
+            <Cards>
+              <Card heading="Access and events">
+                <PublicSetting bucket={bucket} onChange={again} />
+                {may("GetBucketPolicy") && <PolicySetting bucket={bucket} changedAtMs={atMs} onChange={again} />}
+                {may("GetBucketCORS") && <CorsSetting name={name} mayChange={may("PutBucketCORS")} />}
+                {may("GetBucketNotification") && <NotificationSetting name={name} />}
+              </Card>
+              <Card heading="What is kept">
+                <Versioning bucket={bucket} onChange={again} />
+                {isOperator && <PastSetting name={name} onChange={again} />}
+                {may("GetBucketObjectLockConfiguration") && <RetentionSetting bucket={bucket} />}
+                {may("GetLifecycleConfiguration") && (
+                  <LifecycleSetting name={name} mayChange={may("PutLifecycleConfiguration")} />
+                )}
+                {isManager && <Quota bucket={bucket} onChange={again} />}
+                {isManager && <StrictRules bucket={bucket} onChange={again} />}
+              </Card>
+            </Cards>
+            {bucket.allowed.length < SETTING_ACTIONS.length && (
+              <p class="soft">To see or change the other settings of this bucket, ask an administrator.</p>
+            )}
+          </>
+        )}
+      </Loaded>
     </>
   );
 }
@@ -131,11 +137,21 @@ function StrictRules(props: OptionProps) {
 }
 
 function Quota(props: OptionProps) {
-  const { quotaBytes } = props.bucket;
+  const { name, quotaBytes, usedBytes } = props.bucket;
   const shown = typeof quotaBytes === "number" ? formatRoundSize(quotaBytes) : "";
   const save = async ({ quota = "" }: Fields): Promise<string> => {
     if (Number(quota) > 0) throw new Refusal(`Add a unit, as in ${quota.trim()} MiB or ${quota.trim()} GiB.`, "quota");
     return await saveOption(props, "quota", shown, quota);
+  };
+  const question = ({ quota = "" }: Fields): Question | undefined => {
+    const wantedBytes = quota === shown || Number(quota) > 0 ? undefined : ifValid(() => parseSize(quota));
+    if (!wantedBytes || usedBytes === null || wantedBytes > usedBytes) return undefined;
+    return {
+      title: `Stop uploads to ${name}?`,
+      action: "Set the quota",
+      children: <p>The bucket already holds {formatSize(usedBytes)}, so it would have no room for new files.</p>,
+      undo: "You can raise the quota again at any time. Nothing is deleted.",
+    };
   };
   return (
     <FormSetting
@@ -144,8 +160,16 @@ function Quota(props: OptionProps) {
       about="The quota limits all writers. Without strict rules, it limits only S3 clients, mounts and the web console."
       mayChange
       onSave={save}
+      question={question}
     >
-      <Input key={shown} label="Largest size" name="quota" first={shown} placeholder="none" hint="For example 500 GiB." />
+      <Input
+        key={shown}
+        label="Largest size"
+        name="quota"
+        first={shown}
+        placeholder="none"
+        hint="For example 500 GiB. Leave it empty for no quota."
+      />
     </FormSetting>
   );
 }

@@ -65,7 +65,7 @@ export function RetentionSetting({ bucket: { name, versions, allowed } }: { read
 }
 
 function questionAbout({ hasObjectLock }: Retention, { mode, period, unit }: Fields): Question | undefined {
-  if (!mode || (hasObjectLock && mode !== "COMPLIANCE")) return undefined;
+  if (!mode || !(Number(period) > 0) || (hasObjectLock && mode !== "COMPLIANCE")) return undefined;
   return {
     title: "Lock every new version?",
     action: "Lock new versions",
@@ -81,6 +81,30 @@ function questionAbout({ hasObjectLock }: Retention, { mode, period, unit }: Fie
         )}
       </>
     ),
+  };
+}
+
+/** The Allow statements of a document that name everybody. The server refuses a malformed document. */
+function publicStatements(text: string): readonly string[] {
+  try {
+    const statements: readonly Record<string, unknown>[] = [JSON.parse(text).Statement].flat();
+    const isPublic = ({ Effect, Principal, NotPrincipal }: Record<string, unknown>): boolean =>
+      Effect === "Allow" && (NotPrincipal !== undefined || JSON.stringify(Principal).includes('"*"'));
+    return statements.filter(isPublic).map((one) => JSON.stringify(one));
+  } catch {
+    return [];
+  }
+}
+
+function policyQuestion(name: string, before: string, after: string): Question | undefined {
+  const replacement = before === "" ? undefined : replacementOf(`the policy of ${name}`);
+  if (new Set(publicStatements(after)).isSubsetOf(new Set(publicStatements(before)))) return replacement;
+  return {
+    title: `Open ${name} to everybody?`,
+    action: "Save and open",
+    undo: "You can change the policy again, but you cannot take back what has been downloaded.",
+    ...replacement,
+    children: <p>A new or changed statement allows access without a key, as far as its conditions are met.</p>,
   };
 }
 
@@ -131,7 +155,7 @@ export function PolicySetting({ bucket: { name, allowed }, changedAtMs, onChange
           action="Save policy"
           isReadOnly={!mayChange}
           onSubmit={(fields) => change("bucket-policy", fields, "The policy is saved and in force.")}
-          question={() => (text === "" ? undefined : replacementOf(`the policy of ${name}`))}
+          question={(fields) => policyQuestion(name, text, fields.text ?? "")}
           onCancel={close}
         >
           <TextArea label="Policy document (JSON)" name="text" first={indented(text)} rows={14} />

@@ -2,10 +2,12 @@
 
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
+import { typedPrefix } from "../../../../core/base/typed-path.ts";
+import { formatMany } from "../../../../core/base/units.ts";
 import type { Notification, ShownRule } from "../../models/admin-model.ts";
 import { ConfirmButton, Dialog } from "../common/dialog.tsx";
 import { Choice, changedFields, type Fields, Form, Input, type Question } from "../common/form.tsx";
-import { useNotice } from "../common/notice.tsx";
+import { useNotice, Warnings } from "../common/notice.tsx";
 import { ask, post, useAnswer } from "../common/server.ts";
 import { DialogButton, Setting, Some } from "../common/summary.tsx";
 
@@ -26,11 +28,14 @@ interface RulesProps extends BucketProps {
 
 function Rules(props: RulesProps) {
   const { name, mayChange, call, heading, about } = props;
-  const { answer: rules, failure, again } = useAnswer(name, () => ask<readonly ShownRule[]>(call, { name }));
-  const items = rules?.map(({ seen, title, summary }) => (
+  const { answer, stale, failure, again } = useAnswer(name, () => ask<readonly ShownRule[]>(call, { name }));
+  // A failure takes the place of the value, but must not close a form in which the user has typed.
+  const rules = answer ?? stale;
+  const items = rules?.map(({ seen, title, summary, warnings }) => (
     <p key={seen}>
       {title}
       <small>{summary}</small>
+      {warnings?.length ? <small class="warning">{formatMany(warnings.length, "warning")}</small> : null}
     </p>
   ));
   return (
@@ -96,6 +101,7 @@ function RuleList(props: RulesProps & { readonly rules: readonly ShownRule[]; re
           ))}
         </ul>
       )}
+      <Warnings texts={rules.flatMap(({ warnings = [] }) => warnings)} />
       {mayChange && (
         <p>
           <button type="button" class="main" onClick={() => open({})}>
@@ -117,7 +123,8 @@ function RuleList(props: RulesProps & { readonly rules: readonly ShownRule[]; re
 
 export function LifecycleSetting({ name, mayChange }: BucketProps) {
   const question = (fields: Fields): Question | undefined => {
-    const { status, prefix, expireDays, expireDate, oldDays, keepOld } = fields;
+    const { prefix } = typedPrefix(fields.prefix ?? "", name);
+    const { status, expireDays, expireDate, oldDays, keepOld } = fields;
     const deleted = [(expireDays || expireDate) && "objects", (oldDays || keepOld) && "old versions"].filter(Boolean);
     if (status === "off" || deleted.length === 0) return undefined;
     return {
@@ -160,7 +167,11 @@ function lifecycleFields(first: Fields) {
           ["off", "Disabled"],
         ]}
       />
-      <Input label="Prefix" {...input("prefix")} hint="For example logs/. Without a prefix, the rule covers the whole bucket." />
+      <Input
+        label="Prefix"
+        {...input("prefix")}
+        hint="For example tmp/, without the name of the bucket. Without a prefix, the rule covers the whole bucket."
+      />
       <Input label="Delete objects after (days)" {...input("expireDays")} isNumber />
       <Input label="Delete old versions after (days)" {...input("oldDays")} isNumber hint="Counted from their replacement." />
       <Input label="Old versions to keep" {...input("keepOld")} isNumber hint="The newest ones stay, whatever their age." />

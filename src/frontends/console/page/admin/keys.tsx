@@ -4,7 +4,8 @@ import type { UsersChanged } from "../../models/admin-model.ts";
 import type { Bucket, Key, Keys, NewKey } from "../../models/model.ts";
 import { ConfirmButton } from "../common/dialog.tsx";
 import { Choice, type Fields, Form, Input } from "../common/form.tsx";
-import { Failure, useNotice } from "../common/notice.tsx";
+import { Loaded } from "../common/loaded.tsx";
+import { useNotice } from "../common/notice.tsx";
 import { ask, post, Refusal, useAnswer } from "../common/server.ts";
 import { useSession } from "../common/session.ts";
 import { Card, DialogButton } from "../common/summary.tsx";
@@ -64,10 +65,16 @@ function OwnSecret() {
 }
 
 function ClusterKeys() {
-  const { answer, failure, again } = useAnswer("keys", () => ask<Keys>("keys"));
+  const keys = useAnswer("keys", () => ask<Keys>("keys"));
+  return <Loaded from={keys}>{(answer) => <KeyList answer={answer} again={keys.again} />}</Loaded>;
+}
+
+function KeyList({ answer, again }: { readonly answer: Keys; readonly again: () => void }) {
   const [secret, show] = useSecretDialog();
   const [notice, say] = useNotice();
   const create = async ({ name = "", ...limits }: Fields): Promise<void> => {
+    // Without that field, the key would get all buckets.
+    if (answer.canLimit && !("bucket" in limits)) throw new Refusal("The buckets are not known yet. Try again in a moment.");
     show(await post<NewKey>("create-key", { name: name.trim(), role: "writer", ...limits }));
     say("");
     again();
@@ -77,10 +84,14 @@ function ClusterKeys() {
     say(`${name} is revoked. Gateways refuse it within a second.`);
     again();
   };
-  if (answer === undefined) return <Failure>{failure}</Failure>;
   const form = (close: () => void) => (
     <Form action="Create" onSubmit={(fields) => create(fields).then(close)} onCancel={close}>
-      <Input label="Name" name="name" isRequired hint="The user or program that will use the key, in one word." />
+      <Input
+        label="Name"
+        name="name"
+        isRequired
+        hint="The user or program that will use the key, without spaces, as in backup-laptop."
+      />
       {answer.canLimit ? (
         <Limits />
       ) : (
@@ -93,7 +104,6 @@ function ClusterKeys() {
   );
   return (
     <>
-      <Failure>{failure}</Failure>
       {notice}
       <Card
         heading="Access keys"
@@ -157,7 +167,7 @@ function OneKey({ listed, onRevoke }: { readonly listed: Key; readonly onRevoke:
 }
 
 function Limits() {
-  const { answer: buckets = [] } = useAnswer("buckets", () => ask<readonly Bucket[]>("buckets"));
+  const buckets = useAnswer("buckets", () => ask<readonly Bucket[]>("buckets"));
   return (
     <>
       <Choice
@@ -168,7 +178,11 @@ function Limits() {
           ["writer", "Read and write"],
         ]}
       />
-      <Choice label="Bucket" name="bucket" options={[["", "All buckets"], ...buckets.map(({ name }) => [name, name] as const)]} />
+      <Loaded from={buckets}>
+        {(all) => (
+          <Choice label="Bucket" name="bucket" options={[["", "All buckets"], ...all.map(({ name }) => [name, name] as const)]} />
+        )}
+      </Loaded>
       <Choice label="Expires after" name="ttl" options={LIFETIMES} />
     </>
   );

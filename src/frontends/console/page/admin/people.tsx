@@ -4,7 +4,8 @@ import { formatCount } from "../../../../core/base/units.ts";
 import { namesOf, type Person, type SignInListing } from "../../../../core/views/people.ts";
 import { ConfirmButton } from "../common/dialog.tsx";
 import { Icon } from "../common/icons.tsx";
-import { Failure, useNotice } from "../common/notice.tsx";
+import { Loaded } from "../common/loaded.tsx";
+import { useNotice } from "../common/notice.tsx";
 import { ask, post, useAnswer } from "../common/server.ts";
 import { useSession } from "../common/session.ts";
 import { when } from "../common/times.ts";
@@ -13,27 +14,31 @@ import { when } from "../common/times.ts";
 const ROWS_MAX = 100;
 
 export function SignIns() {
-  const { answer, failure, again } = useAnswer("people", () => ask<SignInListing>("people"));
+  const signIns = useAnswer("people", () => ask<SignInListing>("people"));
   const [notice, say] = useNotice();
-  if (!answer?.providers.length) return <Failure>{failure && `The recent sign-ins cannot be read: ${failure}`}</Failure>;
   const revoke = async ({ name }: Person): Promise<void> => {
-    await post("revoke-sessions", { name }).finally(again);
+    await post("revoke-sessions", { name }).finally(signIns.again);
     say(`The sessions of ${name} have ended.`);
   };
+  const shown = (answer: SignInListing) =>
+    answer.providers.length > 0 && (
+      <section class="people" aria-label="Single sign-on">
+        <h2>Single sign-on</h2>
+        <ul class="providers" aria-label="Providers">
+          {answer.providers.map(({ name, issuer }) => (
+            <li key={name}>
+              <strong>{name}</strong> <small class="soft">{issuer}</small>
+            </li>
+          ))}
+        </ul>
+        {notice}
+        <People people={answer.people} onRevoke={revoke} />
+      </section>
+    );
   return (
-    <section class="people" aria-label="Single sign-on">
-      <h2>Single sign-on</h2>
-      <ul class="providers" aria-label="Providers">
-        {answer.providers.map(({ name, issuer }) => (
-          <li key={name}>
-            <strong>{name}</strong> <small class="soft">{issuer}</small>
-          </li>
-        ))}
-      </ul>
-      {notice}
-      <Failure>{failure}</Failure>
-      <People people={answer.people} onRevoke={revoke} />
-    </section>
+    <Loaded from={signIns} doing="Looking for single sign-on">
+      {shown}
+    </Loaded>
   );
 }
 

@@ -4,13 +4,14 @@ import { useState } from "preact/hooks";
 import type { ServiceAccountSummary, UserCredentials, UsersChanged } from "../../models/admin-model.ts";
 import { ConfirmButton, Dialog } from "../common/dialog.tsx";
 import { Choice, changedFields, type Fields, Form, Input, TextArea } from "../common/form.tsx";
-import { Failure, useNotice, Warnings } from "../common/notice.tsx";
+import { Loaded } from "../common/loaded.tsx";
+import { useNotice, Warnings } from "../common/notice.tsx";
 import { indented, replacementOf } from "../common/policy-text.ts";
 import { ask, post, useAnswer } from "../common/server.ts";
 import { Card } from "../common/summary.tsx";
 import { when } from "../common/times.ts";
 import { AccessButton } from "../sharing/access.tsx";
-import { GrantFields, Grants, withTypedPath } from "../sharing/grants.tsx";
+import { GrantFields, Grants } from "../sharing/grants.tsx";
 import { useSecretDialog } from "./secret-dialog.tsx";
 import { withWarning } from "./with-warning.ts";
 
@@ -23,7 +24,8 @@ export const LIFETIMES = [
 
 /** Clients such as `mc` create the service accounts of the root key. They are shown only if there are any. */
 export function ServiceAccounts({ user, isOfRoot = false }: { readonly user: string; readonly isOfRoot?: boolean }) {
-  const { answer, failure, again } = useAnswer(user, () => ask<readonly ServiceAccountSummary[]>("service-accounts", { user }));
+  const accounts = useAnswer(user, () => ask<readonly ServiceAccountSummary[]>("service-accounts", { user }));
+  const { answer, failure, again } = accounts;
   const [edited, edit] = useState<Partial<ServiceAccountSummary>>();
   const [secret, show] = useSecretDialog();
   const [notice, say] = useNotice();
@@ -39,7 +41,7 @@ export function ServiceAccounts({ user, isOfRoot = false }: { readonly user: str
   const save = async (fields: Fields): Promise<void> => {
     const accessKey = edited?.accessKey;
     if (accessKey === undefined) {
-      show(await post<UserCredentials>("create-service-account", { user }, withTypedPath(fields)));
+      show(await post<UserCredentials>("create-service-account", { user }, fields));
       return close("");
     }
     const changed = await post<UsersChanged>("change-service-account", { accessKey }, fields);
@@ -57,17 +59,19 @@ export function ServiceAccounts({ user, isOfRoot = false }: { readonly user: str
   );
   return (
     <Card heading={isOfRoot ? "Service accounts of the root key" : "Service accounts"} action={add}>
-      {answer?.length === 0 && (
-        <p class="soft">A service account is a separate key for one program. It has at most the permissions of {user}.</p>
-      )}
-      <Failure>{failure}</Failure>
-      {answer?.length ? (
-        <ul class="list">
-          {answer.map((account) => (
-            <OneAccount key={account.accessKey} account={account} onEdit={open} onRemove={remove} onChange={again} />
-          ))}
-        </ul>
-      ) : null}
+      <Loaded from={accounts}>
+        {(all) =>
+          all.length === 0 ? (
+            <p class="soft">A service account is a separate key for one program. It has at most the permissions of {user}.</p>
+          ) : (
+            <ul class="list">
+              {all.map((account) => (
+                <OneAccount key={account.accessKey} account={account} onEdit={open} onRemove={remove} onChange={again} />
+              ))}
+            </ul>
+          )
+        }
+      </Loaded>
       <Warnings texts={answer?.flatMap(({ accessKey, warnings = [] }) => warnings.map((text) => `for ${accessKey}, ${text}`))} />
       {secret}
       {edited && <Editor key={edited.accessKey} account={edited} onSave={save} onCancel={() => close("")} />}

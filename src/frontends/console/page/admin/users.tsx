@@ -6,11 +6,12 @@ import { formatCount } from "../../../../core/base/units.ts";
 import type { UserCredentials, UserListing } from "../../models/admin-model.ts";
 import { Choice, type Fields, Form, Input, TextArea } from "../common/form.tsx";
 import { Icon } from "../common/icons.tsx";
-import { Failure, useNotice } from "../common/notice.tsx";
+import { Loaded } from "../common/loaded.tsx";
+import { useNotice } from "../common/notice.tsx";
 import { indented } from "../common/policy-text.ts";
 import { ask, post, useAnswer } from "../common/server.ts";
 import { DialogButton } from "../common/summary.tsx";
-import { GrantFields, withTypedPath } from "../sharing/grants.tsx";
+import { GrantFields } from "../sharing/grants.tsx";
 import { AccessCheck } from "./access-check.tsx";
 import { SignIns } from "./people.tsx";
 import { useSecretDialog } from "./secret-dialog.tsx";
@@ -38,25 +39,23 @@ type ListProps = Omit<EntryProps, "name">;
 
 /** `about`: the route after `#/users/`. */
 export function UsersView({ about }: { readonly about: string }) {
-  const { answer: all, failure, again } = useAnswer("users", () => ask<UserListing>("users"));
+  const users = useAnswer("users", () => ask<UserListing>("users"));
+  const { again } = users;
+  // A dialog with a new secret must outlast a failure to read the list again.
+  const known = users.answer ?? users.stale;
   const [notice] = useNotice(true);
   const [tab = "", ...rest] = about.split("/");
   const Entry = ENTRIES.get(tab);
   if (Entry !== undefined)
-    return (
-      <>
-        <Failure>{failure}</Failure>
-        {all && <Entry all={all} name={rest.join("/")} onChange={again} />}
-      </>
-    );
+    return <Loaded from={users}>{(all) => <Entry all={all} name={rest.join("/")} onChange={again} />}</Loaded>;
   return (
     <>
       <header>
         <div class="row apart">
           <h1>Users and policies</h1>
-          {all && tab === "" && <NewUser all={all} onChange={again} />}
-          {all && tab === "groups" && <NewGroup all={all} />}
-          {all && tab === "policies" && <NewPolicy />}
+          {known && tab === "" && <NewUser all={known} onChange={again} />}
+          {known && tab === "groups" && <NewGroup all={known} />}
+          {known && tab === "policies" && <NewPolicy />}
         </div>
         <nav class="tabs" aria-label="Users and policies">
           {TABS.map(([id, title]) => (
@@ -67,12 +66,17 @@ export function UsersView({ about }: { readonly about: string }) {
         </nav>
       </header>
       {notice}
-      <Failure>{failure}</Failure>
-      {all && tab === "" && <Users all={all} />}
-      {all && tab === "" && <SignIns />}
-      {all && tab === "groups" && <Groups all={all} />}
-      {all && tab === "policies" && <Policies all={all} />}
-      {all && tab === "check" && <AccessCheck all={all} />}
+      <Loaded from={users}>
+        {(all) => (
+          <>
+            {tab === "" && <Users all={all} />}
+            {tab === "" && <SignIns />}
+            {tab === "groups" && <Groups all={all} />}
+            {tab === "policies" && <Policies all={all} />}
+            {tab === "check" && <AccessCheck all={all} />}
+          </>
+        )}
+      </Loaded>
     </>
   );
 }
@@ -188,7 +192,7 @@ function Policies({ all }: Pick<ListProps, "all">) {
 function NewUser({ all, onChange }: ListProps) {
   const [secret, show] = useSecretDialog();
   const create = async ({ name = "", ...fields }: Fields): Promise<void> => {
-    show(await post<UserCredentials>("create-user", { name: name.trim() }, withTypedPath(fields)));
+    show(await post<UserCredentials>("create-user", { name: name.trim() }, fields));
     onChange();
   };
   return (

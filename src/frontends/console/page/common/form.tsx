@@ -1,10 +1,30 @@
 /** Forms that send a change to the server, wait for the answer, and show its error at the field that it concerns. */
 import { type ComponentChildren, createContext } from "preact";
 import { useContext, useEffect, useId, useRef, useState } from "preact/hooks";
+import { ignoreFailure, QdfsError } from "../../../../core/base/errors.ts";
+import { capital } from "../../models/capital.ts";
 import { Confirmation, type ConfirmationProps, Dialog } from "./dialog.tsx";
 import { Refusal, reasonOf } from "./server.ts";
 
 export type Fields = Readonly<Record<string, string>>;
+
+/** Parses a field in the browser, with a function that the server uses, too. @throws Refusal */
+export function parsedField<Value>(field: string, parse: () => Value): Value {
+  try {
+    return parse();
+  } catch (error) {
+    throw error instanceof QdfsError ? new Refusal(capital(error.message), field) : error;
+  }
+}
+
+/** For a question that depends on a value. Undefined: the server will refuse the value, so there is nothing to confirm. */
+export function ifValid<Value>(parse: () => Value): Value | undefined {
+  try {
+    return parse();
+  } catch (error) {
+    return ignoreFailure(error);
+  }
+}
 
 export type Question = Omit<ConfirmationProps, "onConfirm" | "onClose">;
 
@@ -136,7 +156,7 @@ interface InputProps extends FieldProps {
   readonly isSecret?: boolean;
   readonly onType?: (text: string) => void;
   /** Values that the browser offers while the user types. */
-  readonly suggestions?: readonly string[];
+  readonly suggestions?: readonly string[] | undefined;
 }
 
 export function Input({ first = "", placeholder, isRequired, isNumber, isSecret, onType, suggestions, ...field }: InputProps) {

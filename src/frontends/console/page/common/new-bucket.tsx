@@ -1,14 +1,16 @@
 /** The button that asks for a name, creates the bucket, and opens its files or its settings. */
 import { useState } from "preact/hooks";
+import { typedFolder } from "../../../../core/base/typed-path.ts";
 import { type Fields, FormDialog, Input } from "./form.tsx";
 import { routeOf } from "./routes.ts";
 import { post } from "./server.ts";
 
 export function NewBucket({ opens = "files" }: { readonly opens?: "files" | "buckets" }) {
   const [isOpen, setOpen] = useState(false);
-  const create = async ({ name = "" }: Fields): Promise<void> => {
-    await post("create-bucket", { name: name.trim() });
-    location.hash = routeOf(opens, `/${name.trim()}`);
+  const create = async (fields: Fields): Promise<void> => {
+    const name = typedFolder(fields.name ?? "").slice(1, -1);
+    await post("create-bucket", { name });
+    location.hash = routeOf(opens, `/${name}`);
   };
   return (
     <>

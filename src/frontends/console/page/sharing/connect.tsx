@@ -1,17 +1,22 @@
 /** How S3 clients reach this cluster, and their configuration to copy. */
 import { useEffect, useRef, useState } from "preact/hooks";
+import { parseGatewayUrl } from "../../../../core/base/web-address.ts";
 import type { UserCredentials } from "../../models/admin-model.ts";
-import { clientConfigs, parseEndpoint, reachableEndpoint } from "../../models/client-configs.ts";
+import { clientConfigs, type KeyAccess, reachableEndpoint } from "../../models/client-configs.ts";
 import type { SharingEndpoint, TemporaryKey } from "../../models/model.ts";
-import { Choice, type Fields, Form, Input } from "../common/form.tsx";
-import { Failure } from "../common/notice.tsx";
+import { Choice, type Fields, Form, Input, parsedField } from "../common/form.tsx";
+import { both, Loaded } from "../common/loaded.tsx";
 import { Command } from "../common/parts.tsx";
-import { ask, post, Refusal, useAnswer } from "../common/server.ts";
+import { ask, post, type QueryState, Refusal, useAnswer } from "../common/server.ts";
 import { useSession } from "../common/session.ts";
 import { when } from "../common/times.ts";
 
+export function useSharing(): QueryState<SharingEndpoint> {
+  return useAnswer("sharing", () => ask<SharingEndpoint>("sharing"));
+}
+
 export function ConnectView() {
-  const { user = "ACCESS_KEY", displayName } = useSession();
+  const { displayName } = useSession();
   if (displayName !== undefined) return <TemporaryConnection />;
   return (
     <>
@@ -22,14 +27,14 @@ export function ConnectView() {
           <a href="#/keys">create a key</a> to get a complete configuration.
         </p>
       </header>
-      <Connection credentials={{ accessKey: user, secretKey: "SECRET_KEY" }} />
+      <Connection />
     </>
   );
 }
 
 /** People who have signed in with an identity provider have no key of their own. */
 function TemporaryConnection() {
-  const { answer: sharing, failure } = useAnswer("sharing", () => ask<SharingEndpoint>("sharing"));
+  const sharing = useSharing();
   const [key, show] = useState<TemporaryKey>();
   return (
     <>
@@ -37,12 +42,16 @@ function TemporaryConnection() {
         <h1>Connect</h1>
         <p class="soft">A temporary key gives an S3 client your permissions. It keeps working after you sign out.</p>
       </header>
-      <Failure>{failure}</Failure>
-      {sharing && (
-        <Form action="Create temporary key" onSubmit={async (fields) => show(await post<TemporaryKey>("temporary-key", fields))}>
-          <Lifetime sharing={sharing} />
-        </Form>
-      )}
+      <Loaded from={sharing}>
+        {(known) => (
+          <Form
+            action="Create temporary key"
+            onSubmit={async (fields) => show(await post<TemporaryKey>("temporary-key", fields))}
+          >
+            <Lifetime sharing={known} />
+          </Form>
+        )}
+      </Loaded>
       {key && (
         <div class="connect">
           <p class="banner warning" role="status">
@@ -111,22 +120,48 @@ function Value({ label, children }: { readonly label: string; readonly children:
 export function rememberedEndpoint({ endpoint }: SharingEndpoint) {
   const name = `endpoint instead of ${endpoint}`;
   return {
-    get: (): string => localStorage.getItem(name) ?? reachableEndpoint(endpoint ?? "", location.hostname),
+    get: (): string => localStorage.getItem(name) ?? reachableEndpoint(endpoint ?? "", location),
     set: (typed: string): void => (typed === "" ? localStorage.removeItem(name) : localStorage.setItem(name, typed)),
   };
 }
 
-function Connection({ credentials }: { readonly credentials: UserCredentials | TemporaryKey }) {
-  const { answer: sharing, failure, again } = useAnswer("sharing", () => ask<SharingEndpoint>("sharing"));
+/** The value of a field `endpoint`. @throws Refusal */
+export function typedEndpoint(typed: string): string {
+  const endpoint = parsedField("endpoint", () => parseGatewayUrl(typed));
+  if (`${endpoint}/` !== location.origin + location.pathname) return endpoint;
+  throw new Refusal("This is the address of the web console. S3 has another port or host name.", "endpoint");
+}
+
+interface ConnectionProps {
+  /** Undefined: the key with which the user has signed in. The page does not know its secret. */
+  readonly credentials?: UserCredentials | TemporaryKey | undefined;
+}
+
+function Connection({ credentials }: ConnectionProps) {
+  const sharing = useSharing();
+  // A temporary key has the permissions of whoever made it.
+  const query: Fields = credentials === undefined || "sessionToken" in credentials ? {} : { accessKey: credentials.accessKey };
+  const access = useAnswer(query.accessKey ?? "", () => ask<KeyAccess>("key-access", query));
+  return (
+    <Loaded from={both(sharing, access)}>
+      {([known, rights]) => <Configs credentials={credentials} sharing={known} access={rights} onEndpoint={sharing.again} />}
+    </Loaded>
+  );
+}
+
+interface ConfigsProps extends ConnectionProps {
+  readonly sharing: SharingEndpoint;
+  readonly access: KeyAccess;
+  readonly onEndpoint: () => void;
+}
+
+function Configs({ credentials, sharing, access, onEndpoint }: ConfigsProps) {
   const [client, choose] = useState("aws");
-  if (sharing === undefined) return <Failure>{failure}</Failure>;
   const remembered = rememberedEndpoint(sharing);
   const [endpoint, region] = [remembered.get(), sharing.region ?? "us-east-1"];
   const correct = async ({ endpoint: typed = "" }: Fields): Promise<void> => {
-    const parsed = typed.trim() === "" ? "" : parseEndpoint(typed);
-    if (parsed === undefined) throw new Refusal("Enter a URL without a path, such as https://s3.example.com.", "endpoint");
-    remembered.set(parsed);
-    again();
+    remembered.set(typed.trim() === "" ? "" : typedEndpoint(typed));
+    onEndpoint();
   };
   const form = (
     <Form action="Use this endpoint" onSubmit={correct}>
@@ -150,8 +185,9 @@ function Connection({ credentials }: { readonly credentials: UserCredentials | T
         {form}
       </div>
     );
-  const configs = clientConfigs({ endpoint, region, ...credentials, bucket: "backups" });
-  const config = configs.find((one) => one.client === client);
+  const key = credentials ?? { accessKey: access.accessKey ?? "ACCESS_KEY", secretKey: "SECRET_KEY" };
+  const configs = clientConfigs({ endpoint, region, ...key }, access);
+  const config = configs.find((one) => one.client === client) ?? configs[0];
   return (
     <div class="connect">
       <Value label="S3 endpoint">{endpoint}</Value>
@@ -160,6 +196,9 @@ function Connection({ credentials }: { readonly credentials: UserCredentials | T
         {form}
       </details>
       <Value label={sharing.region === null ? "Region, unless the gateway has another --region" : "Region"}>{region}</Value>
+      {access.folder === null && !access.mayCreateBuckets && (
+        <p class="banner warning">This key has no access to any bucket yet, so clients may be refused.</p>
+      )}
       <div>
         <strong>Configuration</strong>
         <fieldset class="row choices" aria-label="Client">
@@ -170,7 +209,7 @@ function Connection({ credentials }: { readonly credentials: UserCredentials | T
           ))}
         </fieldset>
         <small class="soft">{config?.about}</small>
-        <Command name={`the configuration for ${client}`}>{config?.text ?? ""}</Command>
+        <Command name={`the configuration for ${config?.client}`}>{config?.text ?? ""}</Command>
       </div>
     </div>
   );

@@ -4,7 +4,7 @@ import { exceedsReading, formatReach, type Reach, reachesAnything } from "../../
 import type { PublicAccess } from "../../models/grant-model.ts";
 import { ConfirmButton } from "../common/dialog.tsx";
 import type { Question } from "../common/form.tsx";
-import { Failure } from "../common/notice.tsx";
+import { Loaded } from "../common/loaded.tsx";
 import { ask, post, type QueryState, useAnswer } from "../common/server.ts";
 import { PublicNote } from "./public.tsx";
 
@@ -114,11 +114,9 @@ function choicesFor(marker: string, { reach, published }: PublicAccess): readonl
 }
 
 export function Everybody({ marker, onChange }: { readonly marker: string; readonly onChange: () => void }) {
-  const { answer: access, failure, again } = usePublicAccess(marker);
-  if (access === undefined || failure !== undefined) return <Failure>{failure}</Failure>;
-  return (
+  const read = usePublicAccess(marker);
+  const shown = (access: PublicAccess) => (
     <>
-      <h3>Everybody</h3>
       <PublicSummary marker={marker} access={access} />
       <div class="row">
         {choicesFor(marker, access).map(({ save, ...question }, index) => (
@@ -128,10 +126,16 @@ export function Everybody({ marker, onChange }: { readonly marker: string; reado
             {...question}
             label={question.action}
             subject={marker.slice(1, -1)}
-            onConfirm={() => save().finally(again).then(onChange)}
+            onConfirm={() => save().finally(read.again).then(onChange)}
           />
         ))}
       </div>
+    </>
+  );
+  return (
+    <>
+      <h3>Everybody</h3>
+      <Loaded from={read}>{shown}</Loaded>
     </>
   );
 }

@@ -6,14 +6,15 @@ import type { Grantee, GranteeAccess, SavedGrant } from "../../models/grant-mode
 import type { Bucket } from "../../models/model.ts";
 import { ConfirmButton } from "../common/dialog.tsx";
 import { Choice, type Fields, Form, Input, type Question } from "../common/form.tsx";
-import { Failure, useNotice } from "../common/notice.tsx";
+import { Loaded } from "../common/loaded.tsx";
+import { useNotice } from "../common/notice.tsx";
 import { ask, post, useAnswer } from "../common/server.ts";
 
 const LEVELS = { read: "Read: list and download", write: "Write: also upload and delete" } as const;
 
 /** The fields `path` and `level`. With `hint`, the path may stay empty. */
 export function GrantFields({ hint }: { readonly hint?: string }) {
-  const { answer: buckets = [] } = useAnswer("buckets", () => ask<readonly Bucket[]>("buckets"));
+  const { answer: buckets } = useAnswer("buckets", () => ask<readonly Bucket[]>("buckets"));
   // Without a path the level has no effect, and "Read" would suggest that an unlimited key is read-only.
   const [path, setPath] = useState("");
   return (
@@ -22,7 +23,7 @@ export function GrantFields({ hint }: { readonly hint?: string }) {
         label="Bucket or folder"
         name="path"
         placeholder="photos or photos/2024"
-        suggestions={buckets.map(({ name }) => name)}
+        suggestions={buckets?.map(({ name }) => name)}
         isRequired={hint === undefined}
         hint={hint}
         onType={setPath}
@@ -34,11 +35,6 @@ export function GrantFields({ hint }: { readonly hint?: string }) {
 
 function Level() {
   return <Choice label="Permission" name="level" options={Object.entries(LEVELS)} />;
-}
-
-/** Accepts a path as people paste it, such as `s3://photos/2024/*`. */
-export function withTypedPath(fields: Fields): Fields {
-  return fields.path ? { ...fields, path: fields.path.trim().replace(/^s3:\/\/|(?<=\/)\*$/g, "") } : fields;
 }
 
 interface GrantsProps {
@@ -53,11 +49,19 @@ function idOf({ kind, name }: Grantee): string {
   return `${kind} ${name}`;
 }
 
-export function Grants({ of, revision, onChange }: GrantsProps) {
-  const { answer: all, failure, again } = useAnswer("grants", () => ask<readonly GranteeAccess[]>("grants"));
-  useEffect(again, [revision]);
+export function Grants(props: GrantsProps) {
+  const grants = useAnswer("grants", () => ask<readonly GranteeAccess[]>("grants"));
+  useEffect(grants.again, [props.revision]);
+  return <Loaded from={grants}>{(all) => <GrantList {...props} all={all} again={grants.again} />}</Loaded>;
+}
+
+function GrantList({
+  of,
+  onChange,
+  all,
+  again,
+}: GrantsProps & { readonly all: readonly GranteeAccess[]; readonly again: () => void }) {
   const [notice, say] = useNotice();
-  if (all === undefined) return <Failure>{failure}</Failure>;
   if (all.length === 0)
     return (
       <p>
@@ -85,11 +89,10 @@ export function Grants({ of, revision, onChange }: GrantsProps) {
   const give = async (fields: Fields): Promise<void> => {
     const grantee = chosen(fields);
     if (grantee === undefined) return say("Nothing was saved, because that user, group or key has been deleted.");
-    await change(grantee, isFolder ? { ...fields, path: of } : withTypedPath(fields));
+    await change(grantee, isFolder ? { ...fields, path: of } : fields);
   };
   return (
     <>
-      <Failure>{failure}</Failure>
       {rows.length > 0 && (
         <ul class="list">
           {rows.map(({ grantee, grant }) => (

@@ -12,11 +12,11 @@ import {
   reachIn,
   regionOf,
 } from "../../../../core/views/reach.ts";
-import type { SharingEndpoint } from "../../models/model.ts";
 import { isInBucket } from "../../models/places.ts";
+import { Loaded } from "../common/loaded.tsx";
 import { Command } from "../common/parts.tsx";
 import { ask, type QueryState, useAnswer } from "../common/server.ts";
-import { rememberedEndpoint } from "./connect.tsx";
+import { rememberedEndpoint, useSharing } from "./connect.tsx";
 
 const AGAIN_MS = 30_000;
 const Regions = createContext<QueryState<readonly Region[]> | undefined>(undefined);
@@ -43,14 +43,24 @@ export function ReachBadge({ reach }: { readonly reach: Reach | undefined }) {
 
 /** `name` is the path of a file, or the marker of a folder. */
 export function PublicBadge({ name }: { readonly name: string }) {
-  const reach = reachIn(usePublicRegions()?.answer ?? [], name);
+  const { answer, stale, failure } = usePublicRegions() ?? {};
+  const regions = answer ?? stale;
+  // Without a badge, the file would look private.
+  if (regions === undefined)
+    return failure === undefined ? null : (
+      <span class="badge" title={failure}>
+        Access unknown
+      </span>
+    );
+  const reach = reachIn(regions, name);
   const isUncertain = !name.endsWith("/") && reach.read === "some" && !mayChange(reach);
   return isUncertain ? <span class="badge warning">May be public</span> : <ReachBadge reach={reach} />;
 }
 
 /** Shows nothing unless everybody may read the whole file or folder, or change it. Subfolders have their own badges. */
 export function PublicUrl({ name }: { readonly name: string }) {
-  const regions = usePublicRegions()?.answer ?? [];
+  const regions = usePublicRegions()?.answer;
+  if (regions === undefined) return null;
   const [reach, own] = [reachIn(regions, name), regionOf(regions, name)];
   return reach.read === "all" || (own && mayChange(own.reach)) ? <PublicNote name={name} reach={reach} /> : null;
 }
@@ -70,8 +80,10 @@ export function PublicNote({ name, reach }: { readonly name: string; readonly re
 }
 
 function Url({ name }: { readonly name: string }) {
-  const { answer: sharing } = useAnswer("sharing", () => ask<SharingEndpoint>("sharing"));
-  if (sharing === undefined) return null;
-  const endpoint = rememberedEndpoint(sharing).get().replace(/\/$/, "");
-  return <Command>{(endpoint || "S3_ENDPOINT") + name.split("/").map(encodeURIComponent).join("/")}</Command>;
+  const path = name.split("/").map(encodeURIComponent).join("/");
+  return (
+    <Loaded from={useSharing()}>
+      {(sharing) => <Command>{(rememberedEndpoint(sharing).get() || "S3_ENDPOINT") + path}</Command>}
+    </Loaded>
+  );
 }

@@ -4,7 +4,7 @@ import { formatCount } from "../../../../core/base/units.ts";
 import { ABILITIES } from "../../../../core/views/reach.ts";
 import type { ReachRow } from "../../models/grant-model.ts";
 import { Icon } from "../common/icons.tsx";
-import { Failure } from "../common/notice.tsx";
+import { Loaded } from "../common/loaded.tsx";
 import { ask, useAnswer } from "../common/server.ts";
 
 const COLUMNS = { read: "Read", list: "List", write: "Write", delete: "Delete" } as const;
@@ -32,10 +32,16 @@ function providerTitlesOf({ name, match, loginName }: ReachRow): readonly [name:
 
 /** The table is read again when `revision` changes. */
 export function ReachTable({ marker, revision }: { readonly marker: string; readonly revision: number }) {
-  const { answer: rows, failure, again } = useAnswer(marker, () => ask<readonly ReachRow[]>("reach", { path: marker }));
-  useEffect(() => void (revision > 0 && again()), [revision]);
-  if (failure !== undefined) return <Failure>{failure}</Failure>;
-  if (rows === undefined) return <p class="soft">Checking all policies …</p>;
+  const reach = useAnswer(marker, () => ask<readonly ReachRow[]>("reach", { path: marker }));
+  useEffect(() => void (revision > 0 && reach.again()), [revision]);
+  return (
+    <Loaded from={reach} doing="Checking all policies">
+      {(rows) => <Rows rows={rows} />}
+    </Loaded>
+  );
+}
+
+function Rows({ rows }: { readonly rows: readonly ReachRow[] }) {
   return (
     <>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll a long table */}
