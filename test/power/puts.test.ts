@@ -1,18 +1,21 @@
 /** The puts of a store with one DataNode need few flushes: their content is inline, or their rows wait for the head (P70). */
 
 import { describe, expect, test } from "bun:test";
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { realRuntime } from "../../src/adapters/runtime/runtime.ts";
+import { keyOf } from "../../src/adapters/storage/data-dir.ts";
+import { chunkPath, stagingDirectory } from "../../src/adapters/storage/datanode/chunk-files.ts";
 import { localChunkFiles } from "../../src/adapters/storage/datanode/local-chunk-files.ts";
 import { SqliteNodeStore } from "../../src/adapters/storage/datanode/node-store.ts";
+import { KEY_BYTES } from "../../src/adapters/storage/files/sealing-key.ts";
 import { WAL_AGE_MS_MAX } from "../../src/adapters/storage/sqlite/sqlite.ts";
 import { connect } from "../../src/client/connect.ts";
 import { codeOf } from "../../src/core/base/errors.ts";
 import { CHUNK_BYTES_DEFAULT, KIB, LARGE_INLINE_BYTES_MAX } from "../../src/core/limits.ts";
 import type { LocalChunkFiles } from "../../src/core/ports.ts";
 import { acceptOf, writes } from "../adapters/conformance/node-writes.ts";
-import { bytesOf, startCluster, until } from "../support/harness.ts";
+import { bytesOf, scratch, startCluster, until } from "../support/harness.ts";
 import { canLosePower, PowerDisks } from "./power-disks.ts";
 
 const rowOf = (digit: string) => ({
@@ -79,17 +82,24 @@ describe.skipIf(!canLosePower)("after a power loss", () => {
     expect(whenDone(states)).toEqual(["done: 1 rows, no head"]);
   });
 
-  test("a single DataNode has every put and part that it has acknowledged to a gateway on its machine", async () => {
+  test.each(["plain", "encrypted"])("a sole %s DataNode has every put and part acknowledged to a local gateway", async (kind) => {
     await using disks = new PowerDisks();
+    using home = scratch();
+    const keyFile = join(home.path, "key");
+    writeFileSync(keyFile, bytesOf(KEY_BYTES, 1), { mode: 0o600 });
+    const env = kind === "encrypted" ? { QDFS_ENCRYPT: "true", QDFS_KEY_FILE: keyFile } : {};
     const dataDir = join(disks.add("dn1"), "data");
-    await using cluster = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1", dataDirs: [dataDir] });
+    await using cluster = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1", dataDirs: [dataDir], env });
+    const key = kind === "encrypted" ? keyOf(dataDir, { current: keyFile }) : undefined;
     const runtime = realRuntime("quiet");
-    const answered = new Set<string>();
+    /** The staged file of each chunk that the DataNode has answered. */
+    const answered = new Map<string, Buffer>();
     const localFiles = (disk: string): LocalChunkFiles | undefined => {
-      const files = localChunkFiles(dataDir, disk, runtime);
+      const files = localChunkFiles(dataDir, disk, runtime, { key });
       const stage: LocalChunkFiles["stage"] = async (bytes, chunk) => {
         const file = await files?.stage(bytes, chunk);
-        return file && { ...file, release: () => void [file.release(), answered.add(chunk)] };
+        const written = file && readFileSync(join(stagingDirectory(dataDir, disk, key), file.name));
+        return file && { ...file, release: () => void [file.release(), answered.set(chunk, written)] };
       };
       return files && { ...files, stage };
     };
@@ -108,6 +118,11 @@ describe.skipIf(!canLosePower)("after a power loss", () => {
     for (const [at, bytes] of files.entries()) await client.put(`/${at}`, bytes);
     expect(answered.size).toBe(1);
     await cutPower();
+    // Each encryption has another salt, so a chunk that was sent again through the socket would differ from its staged file.
+    for (const [chunk, written] of answered) {
+      expect(written.equals(readFileSync(chunkPath(dataDir, chunk)))).toBe(true);
+      expect(written.equals(files[3])).toBe(kind === "plain");
+    }
     for (const [at, bytes] of files.entries()) expect(await has(`/${at}`, bytes)).toBe(true);
 
     // The DataNode loses power between the two chunks of a put and of a part, whose writer goes on.
