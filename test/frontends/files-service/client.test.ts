@@ -148,6 +148,17 @@ test("ranges before, across and after the first reply have the right bytes", asy
     expect((await read("/large", { start, end })).equals(large.subarray(start, end + 1))).toBe(true);
 });
 
+test("a passing download frees each piece when the next one is requested, and copies stay intact", async () => {
+  const pieces: Uint8Array[] = [];
+  const copies: Uint8Array[] = [];
+  for await (const piece of (await files.get("/large")).passingBody) {
+    pieces.push(piece);
+    copies.push(piece.slice());
+  }
+  expect(large.equals(Buffer.concat(copies))).toBe(true);
+  expect(pieces.slice(1).map(({ length }) => length)).toEqual([0, 0, 0, 0]);
+});
+
 test("links, versions and listings of several pages are as on the direct path", async () => {
   await files.put("/many/link", Buffer.from("0"), { kind: "link" });
   expect(await files.head("/many/link")).toMatchObject({ kind: Kind.LINK });

@@ -2,7 +2,9 @@
 import type { Http2Server, Http2Stream, ServerHttp2Stream } from "node:http2";
 import type { Client, Metadata, Server, ServerInterceptingCallInterface, StatusObject } from "@grpc/grpc-js";
 import type { InternalChannel } from "@grpc/grpc-js/build/src/internal-channel";
+import type { StreamDecoder } from "@grpc/grpc-js/build/src/stream-decoder";
 import { assert } from "../../../core/base/errors.ts";
+import { freeBytes } from "../../../core/base/memory/free-bytes.ts";
 
 /** Call this after the server's connection injector was created. */
 export function http2ServerOf(server: Server): Http2Server {
@@ -33,10 +35,10 @@ export function sendUncopied(call: ServerInterceptingCallInterface, start: Buffe
 const unprocessed = new WeakSet<Metadata>();
 
 /**
- * Makes `wasUnprocessed` work for this client's calls. grpc-js knows how far a call got, but tells its caller only a code and a
- * text, which a server could also have sent after doing the work.
+ * Makes this client's calls free their frames, and makes `wasUnprocessed` work for them. grpc-js knows how far a call got, but
+ * tells its caller only a code and a text, which a server could also have sent after doing the work.
  */
-export function trackUnprocessedCalls(client: Client): void {
+export function interceptCalls(client: Client): void {
   const channel: InternalChannel = Reflect.get(client.getChannel(), "internalChannel");
   const create = channel.createLoadBalancingCall.bind(channel);
   channel.createLoadBalancingCall = (...parameters) => {
@@ -45,6 +47,10 @@ export function trackUnprocessedCalls(client: Client): void {
     call.start = (metadata, listener) =>
       start(metadata, {
         ...listener,
+        onReceiveMetadata: (received) => {
+          freeDecodedFrames(Reflect.get(call, "child").decoder);
+          listener.onReceiveMetadata(received);
+        },
         onReceiveStatus: (ended) => {
           const child: { readonly http2Stream: Http2Stream } | null = Reflect.get(call, "child");
           if (child === null || (ended.progress === "REFUSED" && !hasFailedWithSession(child.http2Stream)))
@@ -54,6 +60,23 @@ export function trackUnprocessedCalls(client: Client): void {
       });
     return call;
   };
+}
+
+/** grpc-js joins frames into a new buffer for each message. Once it has done that, it needs only the latest frame. */
+function freeDecodedFrames(decoder: StreamDecoder): void {
+  const write = decoder.write.bind(decoder);
+  const frames: Buffer[] = [];
+  decoder.write = (frame) => {
+    const messages = write(frame);
+    if (messages.length > 0) for (const earlier of frames.splice(0)) freeBytes(earlier);
+    frames.push(frame);
+    return messages;
+  };
+}
+
+/** Frees a message that a client has received. It must not be read afterwards. */
+export function freeMessage({ buffer, length }: Buffer): void {
+  if (buffer.byteLength === PREFIX_BYTES + length) freeBytes(new Uint8Array(buffer));
 }
 
 /** node:http2 gives the error code of a GOAWAY to all streams, also to those that may have been processed. */

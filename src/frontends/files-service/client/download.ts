@@ -2,6 +2,7 @@
  * Reads a file through Files. One Get returns the version and its first bytes, which are all of a small file. GetStream fetches
  * the rest only when the caller reads it, so a file that is left unread holds no memory at the server.
  */
+import { freeMessage } from "../../../adapters/transport/grpc/internals.ts";
 import type { ByteRange } from "../../../client/chunks/download.ts";
 import type { ReadableFile, VersionWithKind } from "../../../client/file-access.ts";
 import { rangeWithin, replacedDuringRead } from "../../../client/files/get.ts";
@@ -26,15 +27,14 @@ export async function openFile(connection: Connection, path: string, options: Ge
   const download = new Download(connection, request, file, content);
   const withRange = (range: ByteRange | undefined): ReadableFile => {
     const { start, end } = range === undefined ? { start: 0, end: file.sizeBytes - 1 } : rangeWithin(path, file, range);
-    const body = download.read(start, end + 1);
     return {
       path,
       version: versionOf(file),
       guarantee: guarantee === "linearizable" ? guarantee : "eventual",
       node: answeredBy || (datanodes[0] ?? ""),
       ...(hasAge && { ageMs }),
-      body,
-      passingBody: body,
+      body: download.read(start, end + 1, false),
+      passingBody: download.read(start, end + 1, true),
       withRange,
     };
   };
@@ -75,12 +75,12 @@ class Download {
   }
 
   /** The bytes from `start` to just before `end`. The last piece of a whole file is yielded only if the checksum matches. */
-  async *read(start: number, end: number): AsyncGenerator<Uint8Array> {
+  async *read(start: number, end: number, isPassing: boolean): AsyncGenerator<Uint8Array> {
     const { sizeBytes, checksum } = this.#file;
     const needsCheck = end - start === sizeBytes && checksum !== "" && sizeBytes > this.#firstBytes.length;
     const hash = needsCheck ? await streamingChecksum() : undefined;
     let offset = start;
-    for await (const piece of this.#pieces(start, end)) {
+    for await (const piece of this.#pieces(start, end, isPassing)) {
       offset += piece.length;
       hash?.update(piece);
       if (offset > end || (offset === end && hash !== undefined && hash.digest() !== checksum)) throw damaged(this.#request.path);
@@ -89,14 +89,14 @@ class Download {
   }
 
   /** Resumes a broken stream, but only one that has brought some bytes, which bounds the attempts. */
-  async *#pieces(start: number, end: number): AsyncGenerator<Uint8Array> {
+  async *#pieces(start: number, end: number, isPassing: boolean): AsyncGenerator<Uint8Array> {
     const first = this.#firstBytes.subarray(start, end);
     if (first.length > 0) yield first;
     let { eventual } = this.#request;
     for (let offset = start + first.length; offset < end; ) {
       const from = offset;
       try {
-        for await (const piece of this.#stream(offset, end - offset, eventual)) {
+        for await (const piece of this.#stream(offset, end - offset, eventual, isPassing)) {
           offset += piece.length;
           yield piece;
         }
@@ -108,7 +108,7 @@ class Download {
     }
   }
 
-  async *#stream(offset: number, length: number, eventual: boolean): AsyncGenerator<Uint8Array> {
+  async *#stream(offset: number, length: number, eventual: boolean, isPassing: boolean): AsyncGenerator<Uint8Array> {
     const { path } = this.#request;
     const { version, versionId } = this.#file;
     using call = await this.#connection.start("GetStream", { path }, length);
@@ -119,8 +119,10 @@ class Download {
       if (file !== null && file.versionId !== versionId)
         throw new QdfsError("NOT_FOUND", `${path}@${version} was removed while it was being read`, { path });
       receivedBytes += content.length;
-      this.#connection.moved(content.length);
-      if (content.length > 0) yield content;
+      // Readers copy a passing piece with `slice`, which would not copy a Buffer.
+      if (content.length > 0) yield new Uint8Array(content.buffer, content.byteOffset, content.length);
+      if (isPassing) freeMessage(bytes);
+      else this.#connection.moved(bytes.length);
     }
     if (receivedBytes < length) throw new QdfsError("CLUSTER_UNREACHABLE", `${path}: the download ended early`, { path });
   }
