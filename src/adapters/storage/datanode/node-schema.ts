@@ -153,7 +153,7 @@ export function nodeStatements(database: Database) {
     isBelow: database.prepare<[number]>("SELECT (configuration, counter, node) < (?, ?, ?) FROM accepted WHERE sequence = ?"),
     changes: typedQuery<[number, Path]>(
       database,
-      "SELECT sequence, path FROM accepted WHERE sequence > ? AND sequence <= ? ORDER BY sequence LIMIT ?",
+      "SELECT sequence, path FROM accepted WHERE sequence > ? AND sequence <= ? ORDER BY sequence LIMIT +?",
       "it",
       1,
     ),
@@ -200,7 +200,7 @@ export function nodeStatements(database: Database) {
     erasedAt: typedQuery<ErasedRow>(database, "SELECT * FROM erased WHERE sequence = ?", "itiii"),
     erasedAfter: typedQuery<ErasedRow>(
       database,
-      "SELECT * FROM erased WHERE sequence > ? AND sequence <= ? ORDER BY sequence LIMIT ?",
+      "SELECT * FROM erased WHERE sequence > ? AND sequence <= ? ORDER BY sequence LIMIT +?",
       "itiii",
       1,
     ),

@@ -229,39 +229,38 @@ const subdirectories = (flag: "listed" | "trashed") =>
 
 /** The prepared statements. SQLite has no statistics here, and without INDEXED BY it would scan the paths of whole subtrees. */
 export function catalogueStatements(database: Database) {
+  // With a plain `?` in a range or a limit, SQLite compiles a statement again at every use. That takes twenty times as long as
+  // reading a small directory.
+  const prepare = <Row extends readonly unknown[]>(sql: string) => database.prepare<Row>(sql.replaceAll("?", "+?"));
   return {
-    entry: database.prepare<FileRow>("SELECT * FROM files WHERE deleted IN (0, 1) AND path = ?"),
-    replace: database.prepare<[]>(
-      "INSERT OR REPLACE INTO files VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-    ),
-    changes: database.prepare<FileRow>(
-      "SELECT * FROM files INDEXED BY files_by_sequence WHERE sequence > ? ORDER BY sequence LIMIT ?",
-    ),
-    neighbours: database.prepare<ListedRow>(
+    entry: prepare<FileRow>("SELECT * FROM files WHERE deleted IN (0, 1) AND path = ?"),
+    replace: prepare<[]>("INSERT OR REPLACE INTO files VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"),
+    changes: prepare<FileRow>("SELECT * FROM files INDEXED BY files_by_sequence WHERE sequence > ? ORDER BY sequence LIMIT ?"),
+    neighbours: prepare<ListedRow>(
       `SELECT * FROM (SELECT ${LISTED} FROM files WHERE (deleted, path) <= (?, ?) ORDER BY deleted DESC, path DESC LIMIT 1) UNION ALL
        SELECT * FROM (SELECT ${LISTED} FROM files WHERE (deleted, path) > (?, ?) ORDER BY deleted, path LIMIT 1)`,
     ),
-    putKind: database.prepare<[]>("UPDATE files SET kind = ? WHERE deleted = ? AND path = ?"),
-    remove: database.prepare<[]>("DELETE FROM files WHERE deleted = ? AND path = ?"),
-    putSoleOperation: database.prepare<[]>("INSERT OR REPLACE INTO sole_operations VALUES (?, ?, ?, ?, ?, ?)"),
-    dropSoleOperation: database.prepare<[]>("DELETE FROM sole_operations WHERE sequence = ?"),
-    filesBelow: database.prepare<ListedRow>(
+    putKind: prepare<[]>("UPDATE files SET kind = ? WHERE deleted = ? AND path = ?"),
+    remove: prepare<[]>("DELETE FROM files WHERE deleted = ? AND path = ?"),
+    putSoleOperation: prepare<[]>("INSERT OR REPLACE INTO sole_operations VALUES (?, ?, ?, ?, ?, ?)"),
+    dropSoleOperation: prepare<[]>("DELETE FROM sole_operations WHERE sequence = ?"),
+    filesBelow: prepare<ListedRow>(
       `SELECT ${LISTED} FROM files WHERE deleted = ? AND path > ? AND path < ? AND old >= ? AND kind & ? = 0 AND ${WANTED}
        ORDER BY path LIMIT ?`,
     ),
-    names: database.prepare<ListedRow>(
+    names: prepare<ListedRow>(
       `SELECT ${LISTED}, ${SOLE_OPERATION} FROM files WHERE deleted = ? AND path >= ? AND path < ? AND written >= ? ORDER BY path LIMIT ?`,
     ),
-    stampedNames: database.prepare<ListedRow>(
+    stampedNames: prepare<ListedRow>(
       `SELECT ${LISTED}, ${SOLE_OPERATION}, configuration || '.' || counter || '.' || node FROM files
        WHERE deleted = ? AND path >= ? AND path < ? AND written >= ? ORDER BY path LIMIT ?`,
     ),
-    nthDeleted: database.prepare<[path: string]>(
+    nthDeleted: prepare<[path: string]>(
       "SELECT path FROM files WHERE deleted = 1 AND path >= ? AND path < ? ORDER BY path LIMIT 1 OFFSET ?",
     ),
     // The first name of each common prefix, and all names without one. Each step skips the other names of a common prefix.
     // `skip`: the length of the listed prefix, in characters. `behind`: see NameRange.
-    groupedNames: database.prepare<ListedRow>(`
+    groupedNames: prepare<ListedRow>(`
       WITH RECURSIVE asked(deleted, first, last, since, skip, delimiter, behind) AS MATERIALIZED (VALUES (?, ?, ?, ?, ?, ?, ?)),
       found(path) AS (
         SELECT (
@@ -283,10 +282,10 @@ export function catalogueStatements(database: Database) {
       SELECT ${LISTED.replace(/\w+/g, "files.$&")}, ${SOLE_OPERATION} FROM found CROSS JOIN asked CROSS JOIN files
       ON files.deleted = asked.deleted AND files.path = found.path
     `),
-    holds: database.prepare<[number]>(`SELECT 1 FROM files WHERE deleted = ? AND path >= ? AND path < ? AND ${WANTED} LIMIT 1`),
+    holds: prepare<[number]>(`SELECT 1 FROM files WHERE deleted = ? AND path >= ? AND path < ? AND ${WANTED} LIMIT 1`),
     // The files of one directory. Each step finds the next name, and skips the rest of a subdirectory, so the rows are in order.
     // `skip`: the length of the directory's marker, in characters.
-    filesIn: database.prepare<ListedRow>(`
+    filesIn: prepare<ListedRow>(`
       WITH RECURSIVE asked(deleted, first, last, skip) AS MATERIALIZED (VALUES (?, ?, ?, ?)),
       found(path) AS (
         SELECT (SELECT path FROM files WHERE deleted = asked.deleted AND path > first AND path < last ORDER BY path LIMIT 1)
@@ -305,39 +304,37 @@ export function catalogueStatements(database: Database) {
       ON files.deleted = asked.deleted AND files.path = found.path
       WHERE instr(substr(found.path, skip + 1), '/') = 0 AND old >= ? AND kind & ? = 0 AND ${WANTED} LIMIT ?
     `),
-    directory: database.prepare<[id: number, files: number, size: number, stored: number, old: number]>(
+    directory: prepare<[id: number, files: number, size: number, stored: number, old: number]>(
       "SELECT id, files, size, stored, old FROM directories WHERE path = ?",
     ),
-    listed: database.prepare<[string]>(subdirectories("listed")),
-    trashed: database.prepare<[string]>(subdirectories("trashed")),
-    addDirectory: database.prepare<[id: number]>(
-      "INSERT INTO directories VALUES (NULL, ?, ?, 0, 0, 0, 0, 0, 0, 0, 0) RETURNING id",
-    ),
-    countDirectory: database.prepare<[id: number, present: number, deleted: number, listed: number, trashed: number]>(
+    listed: prepare<[string]>(subdirectories("listed")),
+    trashed: prepare<[string]>(subdirectories("trashed")),
+    addDirectory: prepare<[id: number]>("INSERT INTO directories VALUES (NULL, ?, ?, 0, 0, 0, 0, 0, 0, 0, 0) RETURNING id"),
+    countDirectory: prepare<[id: number, present: number, deleted: number, listed: number, trashed: number]>(
       `UPDATE directories SET files = files + ?, markers = markers + ?, deleted = deleted + ?, size = size + ?, stored = stored + ?,
        old = old + ? WHERE path = ? RETURNING id, files + markers, deleted, listed, trashed`,
     ),
-    flagDirectory: database.prepare<[]>("UPDATE directories SET listed = ?, trashed = ? WHERE id = ?"),
-    dropDirectory: database.prepare<[]>("DELETE FROM directories WHERE id = ?"),
-    changedAt: database.prepare<[changed: number]>("SELECT changed FROM directory_times WHERE marker = ?"),
-    putChangedAt: database.prepare<[]>("INSERT OR REPLACE INTO directory_times VALUES (?, ?)"),
-    dropChangedAt: database.prepare<[]>("DELETE FROM directory_times WHERE marker = ?"),
-    trashBelow: database.prepare<[files: number, size: number, stored: number]>(
+    flagDirectory: prepare<[]>("UPDATE directories SET listed = ?, trashed = ? WHERE id = ?"),
+    dropDirectory: prepare<[]>("DELETE FROM directories WHERE id = ?"),
+    changedAt: prepare<[changed: number]>("SELECT changed FROM directory_times WHERE marker = ?"),
+    putChangedAt: prepare<[]>("INSERT OR REPLACE INTO directory_times VALUES (?, ?)"),
+    dropChangedAt: prepare<[]>("DELETE FROM directory_times WHERE marker = ?"),
+    trashBelow: prepare<[files: number, size: number, stored: number]>(
       `SELECT count(*), coalesce(sum(size), 0), coalesce(sum(stored), 0) FROM files
        WHERE deleted = 1 AND path > ? AND path < ? AND written < ? AND kind & ${MOVED_BIT} >= ?`,
     ),
-    totals: database.prepare<[partition: number, files: number, size: number, stored: number]>("SELECT * FROM totals"),
-    putTotals: database.prepare<[]>("INSERT OR REPLACE INTO totals VALUES (?, ?, ?, ?)"),
-    cursors: database.prepare<[string, number]>("SELECT disk, sequence FROM cursors"),
-    putCursor: database.prepare<[]>("INSERT OR REPLACE INTO cursors VALUES (?, ?)"),
-    heard: database.prepare<[disk: string, run: string, commits: number]>("SELECT disk, run, commits FROM heard"),
-    putHeard: database.prepare<[]>("INSERT OR REPLACE INTO heard VALUES (?, ?, ?)"),
-    log: database.prepare<[id: string, sequence: number, erased: number]>("SELECT * FROM log"),
-    putLog: database.prepare<[]>("INSERT OR REPLACE INTO log VALUES (?, ?, ?)"),
-    wholeSince: database.prepare<[directory: string, since: number]>("SELECT * FROM whole_since"),
-    putWholeSince: database.prepare<[]>("INSERT OR REPLACE INTO whole_since VALUES (?, ?)"),
+    totals: prepare<[partition: number, files: number, size: number, stored: number]>("SELECT * FROM totals"),
+    putTotals: prepare<[]>("INSERT OR REPLACE INTO totals VALUES (?, ?, ?, ?)"),
+    cursors: prepare<[string, number]>("SELECT disk, sequence FROM cursors"),
+    putCursor: prepare<[]>("INSERT OR REPLACE INTO cursors VALUES (?, ?)"),
+    heard: prepare<[disk: string, run: string, commits: number]>("SELECT disk, run, commits FROM heard"),
+    putHeard: prepare<[]>("INSERT OR REPLACE INTO heard VALUES (?, ?, ?)"),
+    log: prepare<[id: string, sequence: number, erased: number]>("SELECT * FROM log"),
+    putLog: prepare<[]>("INSERT OR REPLACE INTO log VALUES (?, ?, ?)"),
+    wholeSince: prepare<[directory: string, since: number]>("SELECT * FROM whole_since"),
+    putWholeSince: prepare<[]>("INSERT OR REPLACE INTO whole_since VALUES (?, ?)"),
     clear: ["files", "whole_since", "directories", "directory_times", "sole_operations", "totals", "cursors", "log"].map(
-      (table) => database.prepare<[]>(`DELETE FROM ${table}`),
+      (table) => prepare<[]>(`DELETE FROM ${table}`),
     ),
   };
 }
