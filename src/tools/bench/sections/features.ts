@@ -126,8 +126,12 @@ export const metadata: Section<"rounds"> = {
       await putAndWait();
       await row("a put until its webhook has arrived", many(50), 1, putAndWait);
     };
-    const works = [versions, buckets, webhook];
-    return [await compareWork(scratch, settings, works, { variables: webhookVariables(receiver.url.href) })];
+    const versionsAndBuckets = (trial: Trial) => versions(trial).then(() => buckets(trial));
+    return [
+      await compareWork(scratch, settings, [versionsAndBuckets]),
+      // A server with a webhook regularly reads the settings of all buckets, which would count in the other rows.
+      await compareWork(scratch, settings, [webhook], { variables: webhookVariables(receiver.url.href) }),
+    ];
   },
 };
 
@@ -158,6 +162,7 @@ async function versions({ client, row, many }: Trial): Promise<void> {
 async function buckets({ client, row, many }: Trial): Promise<void> {
   await row("CreateBucket", many(1_000), 4, (index) => client.send("PUT", `/bucket-${index}`));
   await row(`ListBuckets of ${formatCount(many(1_000))}`, many(30), 1, () => client.send("GET", "/"));
+  await row("DeleteBucket", many(200), 4, (index) => client.send("DELETE", `/bucket-${index}`));
 }
 
 export const expiry: Section<"rounds" | "objects"> = {
