@@ -264,8 +264,10 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
       throw new QdfsError("CONFIGURATION_STALE", `this DataNode is not a replica of ${JSON.stringify(path)}`);
   }
 
-  bucketNames({ after }: BucketNamesRequest, caller?: Caller): Promise<BucketNamesReply> {
-    return bucketNames({ store: this.#given.store, replica: this.#parts.replica }, after, caller);
+  bucketNames({ after, cacheGroup }: BucketNamesRequest, caller?: Caller): Promise<BucketNamesReply> {
+    const { coordinator, maps, replica } = this.#parts;
+    coordinator.buckets.readers.note(cacheGroup);
+    return bucketNames({ store: this.#given.store, replica, maps }, after, caller);
   }
 
   nameBelow({ marker }: NameBelowRequest, caller?: Caller): Promise<NameBelowReply> {

@@ -68,7 +68,10 @@ export const COORDINATOR_GUARD_BUGS: readonly UnitTestBug[] = [
     ["a reader gets the result of an earlier settle", "if (begun) return settled;", "", "a settle returns"],
   ]),
   ...disabledGuards("src/datanode/replica/bucket-names.ts", "test/datanode/bucket-names.test.ts", [
-    ["a token sees the names of all buckets", "!covers(caller.grant, register)", "false", "token covers"],
+    ["a token sees the names of all buckets", "covers(caller.grant, register)", "true", "token covers"],
+  ]),
+  ...disabledGuards("src/client/admin/bucket-names.ts", "test/datanode/bucket-names.test.ts", [
+    ["one stale replica decides that a bucket exists", " && isAgreed(name, timeMs)", "", "has missed a change"],
   ]),
   ...disabledGuards("src/datanode/replica/replica.ts", "test/datanode/replica.test.ts", [
     [

@@ -164,7 +164,8 @@ test("a token for one folder still deletes it, and learns no names of buckets", 
   const [limited] = await cluster.rows<{ token: string }>(["token", "create", "--role", "writer", "--prefix", "/docs/team"]);
   const address = limited?.token ?? "";
   const other = await connect({ addresses: [address] });
-  expect([await other.bucketNames(), await client.bucketNames()]).toEqual([[], ["photos"]]);
+  const names = [await other.bucketNames(), await client.bucketNames()].map((stored) => [...stored.keys()]);
+  expect(names).toEqual([[], ["photos"]]);
   await other.close();
   expect((await cluster.run(["rm", "-r", "--supernode", address, "/"])).stderr).toStartWith("qdfs: ACCESS_DENIED");
   const { stderr } = await cluster.ok(["rm", "-r", "/docs/team"], { env: { QDFS_SUPERNODE: address } });

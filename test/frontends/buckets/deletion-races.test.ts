@@ -40,14 +40,14 @@ async function start(seed = 1) {
   return { cluster, gateway, wait, put, modes };
 }
 
-test("a listing of names reads no settings twice, and shows at once what another gateway has created or deleted", async () => {
+test("a listing of names reads no settings, and shows at once what another gateway has created or deleted", async () => {
   const { cluster, gateway } = await start();
   const reads: string[] = [];
   const { buckets } = gateway(async (call, name) => void (call === "read" && reads.push(name)));
   const other = gateway().buckets;
   const listed = () => cluster.until(buckets.list({ namesOnly: true }));
   expect(await listed()).toEqual(await listed());
-  expect(reads).toEqual(["bucket /data"]);
+  expect(reads).toEqual([]);
   expect(await cluster.until(buckets.settings("new"))).toBeUndefined();
   await cluster.until(other.create("new", "", false, { createdAtMs: 5 }));
   expect(await listed()).toMatchObject([{ name: "data" }, { name: "new", createdAtMs: 5 }]);

@@ -5871,11 +5871,12 @@ function writeConfirmRestoreReply(w: DirectWriter, m: Message): void {
   if (m.changed != null) w.uint32(8).bool(m.changed);
 }
 function readBucketNamesRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { after: "" };
+  const m: Message = { after: "", cacheGroup: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.after = r.string(); break;
+      case 18: m.cacheGroup = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -5884,14 +5885,16 @@ function readBucketNamesRequest(r: StrictReader, outer: number): Message {
 }
 function writeBucketNamesRequest(w: DirectWriter, m: Message): void {
   if (m.after != null) w.uint32(10).string(m.after);
+  if (m.cacheGroup != null) w.uint32(18).string(m.cacheGroup);
 }
 function readBucketNamesReply(r: StrictReader, outer: number): Message {
-  const m: Message = { names: [], more: false };
+  const m: Message = { names: [], more: false, createdAtMs: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.names.push(r.string()); break;
       case 16: m.more = r.bool(); break;
+      case 26: case 24: r.uint64s(tag, m.createdAtMs); break;
       default: r.skip(tag);
     }
   }
@@ -5901,6 +5904,7 @@ function readBucketNamesReply(r: StrictReader, outer: number): Message {
 function writeBucketNamesReply(w: DirectWriter, m: Message): void {
   if (m.names != null) for (const value of m.names) w.uint32(10).string(value);
   if (m.more != null) w.uint32(16).bool(m.more);
+  if (m.createdAtMs?.length > 0) { w.uint32(26).fork(); for (const value of m.createdAtMs) w.uint64(value); w.ldelim(); }
 }
 function readNameBelowRequest(r: StrictReader, outer: number): Message {
   const m: Message = { marker: "" };
