@@ -469,6 +469,8 @@ export interface CacheUse {
   readonly mayBorrow?: boolean;
   /** The chunk is part of a long read in order. Unless it was read like this before, it is kept only until it has been read. */
   readonly isStreamed?: boolean;
+  /** The chunk is about to be replaced. If it has to be fetched, it is kept only until it has been read. */
+  readonly isLastUse?: boolean;
 }
 
 export interface CacheRead extends CacheUse {

@@ -1,10 +1,11 @@
 /** A block is a range of a draft (a file's uncommitted version): one chunk, in the local spool or in the cluster, or a hole. */
 import { isOperatingFailure } from "../../core/base/errors.ts";
+import { freeBytes } from "../../core/base/memory/free-bytes.ts";
 import type { SpoolFile } from "../../core/ports.ts";
 import type { NamedChunk } from "../../core/wire/extents.ts";
 import type { ChunkRead } from "../chunks/download.ts";
 import type { ChunkUpload } from "./chunk-upload.ts";
-import { fewerSlices, type Span } from "./draft-layout.ts";
+import { piecesOf, type Span } from "./draft-layout.ts";
 import type { DraftSpace, Tenant } from "./draft-space.ts";
 
 export interface BlockPorts {
@@ -80,13 +81,14 @@ export class Block implements Tenant {
     return this.#spooled !== undefined && this.#filledBytes === this.capacityBytes && this.#slices().every(isWritten);
   }
 
-  /** Describes the block for a commit. With `maySlice`, a partly written block is split into slices. */
+  /** Describes the block for a commit. With `maySlice`, a partly written block is split into pieces. */
   spans(maySlice: boolean): readonly Span[] {
     const { start, sizeBytes, chunk } = this;
     if (chunk !== undefined) return [{ start, sizeBytes, kind: "kept", chunk }];
     if (this.isHole) return [{ start, sizeBytes, kind: "zeros" }];
     const slices = maySlice && this.#written !== undefined ? this.#slices() : [];
-    return slices.every(isWritten) ? [{ start, sizeBytes, kind: "written" }] : fewerSlices(slices);
+    if (slices.every(isWritten)) return [{ start, sizeBytes, kind: "written" }];
+    return this.#hasOldBytes ? piecesOf(slices) : slices;
   }
 
   #slices(): readonly Span[] {
@@ -105,12 +107,11 @@ export class Block implements Tenant {
     for (let slice = Math.floor(from / sliceBytes); slice * sliceBytes < to; slice += 1) this.#written.add(slice);
   }
 
-  /** Returns the current bytes from `from` up to `to`. The caller must not modify them. See ChunkRead for `isIsolated`. */
-  async read(from: number, to: number, isIsolated = false): Promise<Uint8Array> {
+  /** Returns the current bytes from `from` up to `to`. The caller must not modify them. */
+  async read(from: number, to: number, use: Pick<ChunkRead, "isIsolated" | "isLastUse">): Promise<Uint8Array> {
     const stored = this.#spooled === undefined ? this.#stored : undefined;
     if (stored instanceof Uint8Array) return new Uint8Array(stored.subarray(from, to));
-    if (stored !== undefined)
-      return await this.#ports.readChunk(stored, { start: from, end: to - 1, mayBorrow: true, isIsolated });
+    if (stored !== undefined) return await this.#ports.readChunk(stored, { start: from, end: to - 1, mayBorrow: true, ...use });
     const bytes = new Uint8Array(to - from);
     this.#spooled?.read(from, bytes);
     return bytes;
@@ -144,7 +145,7 @@ export class Block implements Tenant {
     for (;;) {
       const isAway = this.#spooled === undefined && this.#stored !== undefined;
       if (!space.fits(this, sizeBytes)) await space.makeRoom();
-      else if (isAway && keptBytes > 0 && kept === undefined) kept = await this.read(0, keptBytes);
+      else if (isAway && keptBytes > 0 && kept === undefined) kept = await this.read(0, keptBytes, { isLastUse: true });
       else break;
     }
     const spooled = this.#spooled ?? space.create(this.capacityBytes);
@@ -156,6 +157,7 @@ export class Block implements Tenant {
       throw error;
     } finally {
       this.#changes += 1; // a write that has failed may have changed some bytes
+      if (kept !== undefined) freeBytes(kept);
     }
     this.#spooled = spooled;
     this.#stored = undefined;
@@ -180,11 +182,12 @@ export class Block implements Tenant {
 
   async #send(): Promise<void> {
     const changes = this.#changes;
+    const { isEarly } = this.#ports;
     this.#filledBytes = 0;
     const fill = (buffer: Uint8Array): void =>
       this.#spooled === undefined ? void buffer.fill(0) : this.#spooled.read(0, buffer);
     try {
-      const chunk = await this.#ports.upload.put(this.#index, this.#sizeBytes, fill, { isEarly: this.#ports.isEarly });
+      const chunk = await this.#ports.upload.put(this.#index, this.#sizeBytes, fill, { isEarly, isCached: !isEarly });
       if (changes === this.#changes) this.#stored = chunk;
     } catch (error) {
       // Closing a draft aborts its uploads. That must not fail the writers of other drafts that are waiting for spool space.

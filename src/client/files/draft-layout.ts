@@ -3,8 +3,8 @@
  *
  * A chunk is stored whole or not at all, so small chunks make small changes cheap. But every chunk and extent makes the head
  * larger, and the head must hold the file's history, too. The rules are:
- * * A chunk that is changed in part is cut into *slices* of 128 KiB. Later changes store only their slices. A larger chunk is
- *   cut only at the changed slices.
+ * * A chunk that is changed in part is stored again in pieces, so that later changes store only their piece. Each piece costs a
+ *   file and its flushes, so a full chunk is cut into a few, and only a shorter one into all of its *slices* of 128 KiB.
  * * Appended bytes are merged with the chunks before them once these are not much larger. So a log ends in a few short chunks.
  * * A hole names chunks of zeros, whose sizes are powers of two. The largest one grows with the file's holes.
  * * If the version would take more than its share of the head, neighbouring chunks are merged again.
@@ -14,6 +14,8 @@ import { CHUNK_BYTES_MAX, CHUNKS_MAX, EXTENT_BYTES, EXTENTS_MAX, KIB } from "../
 import { chunkId, type NamedChunk, partsOfId } from "../../core/wire/extents.ts";
 
 const SLICES_PER_CHUNK = 32;
+/** The first change of a full chunk cuts it into at most this many pieces. */
+const PIECES_MAX = 8;
 /** The last chunk of an appended file absorbs the previous chunk if that is at most this many times as large. */
 const TAIL_RATIO = 4;
 /** A file that grows by appends ends in at most this many short chunks. */
@@ -55,16 +57,18 @@ export function sliceBytesOf(chunkSizeBytes: number): number {
   return Math.ceil(chunkSizeBytes / SLICES_PER_CHUNK);
 }
 
-/** In a chunk above the ordinary size, neighbouring slices that are unchanged stay together. */
-export function fewerSlices(slices: readonly Span[]): readonly Span[] {
-  if (slices.length <= SLICES_PER_CHUNK) return slices;
-  const spans: Span[] = [];
-  for (const slice of slices) {
-    const last = spans.at(-1);
-    if (slice.kind === "written" || last?.kind !== slice.kind) spans.push(slice);
-    else spans.splice(-1, 1, { ...last, sizeBytes: last.sizeBytes + slice.sizeBytes });
-  }
-  return spans;
+/** The pieces of a stored chunk with changed slices. A full chunk is cut around them, or evenly if they are scattered over it. */
+export function piecesOf(slices: readonly Span[]): readonly Span[] {
+  if (slices.length < SLICES_PER_CHUNK) return slices;
+  const cutWhere = (isCut: (at: number) => boolean): readonly Span[] => {
+    const cuts = [...slices.keys()].filter(isCut);
+    return cuts.map((from, at) => {
+      const run = slices.slice(from, cuts[at + 1]);
+      return { ...joined(run), kind: run.every(({ kind }) => kind === "written") ? "written" : "copied" };
+    });
+  };
+  const runs = cutWhere((at) => slices[at]?.kind !== slices[at - 1]?.kind);
+  return runs.length <= PIECES_MAX ? runs : cutWhere((at) => at % Math.ceil(slices.length / PIECES_MAX) === 0);
 }
 
 /** The most that the holes of one file may add up to: 480 GiB with the default size of a chunk. */

@@ -9,6 +9,7 @@ import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { type DetailsOf, detailsOf } from "../../core/base/error-details.ts";
 import { assert, codeOf, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
+import { freeBytes } from "../../core/base/memory/free-bytes.ts";
 import { CHUNK_BYTES_MAX, CHUNKS_IN_FLIGHT, CHUNKS_MAX, MIB } from "../../core/limits.ts";
 import type { Clock } from "../../core/ports.ts";
 import { isInline } from "../../core/register/head.ts";
@@ -131,7 +132,7 @@ export class Draft {
     assert(!this.#isClosed, "a closed draft is not read");
     const end = offset + sizeBytes;
     const read = (block: Block) =>
-      block.read(Math.max(0, offset - block.start), Math.min(block.sizeBytes, end - block.start), isIsolated);
+      block.read(Math.max(0, offset - block.start), Math.min(block.sizeBytes, end - block.start), { isIsolated });
     return Promise.all(this.#within(offset, end).map(read));
   }
 
@@ -256,16 +257,18 @@ export class Draft {
     const stored = ({ kind, start, sizeBytes, chunk }: Span): NamedChunk | undefined =>
       chunk ?? (kind === "zeros" ? this.#zeros.get(sizeBytes) : this.#sent.get(`${start} ${sizeBytes}`));
     const unsent = [...layout.entries()].filter(([, span]) => stored(span) === undefined);
-    await forEachConcurrently(unsent, UPLOADS_MAX, async ([index, { start, sizeBytes }]) => {
+    await forEachConcurrently(unsent, UPLOADS_MAX, async ([index, { start, sizeBytes, kind }]) => {
       const pieces = await this.read(start, sizeBytes);
       const fill = (buffer: Uint8Array): void => {
         let at = 0;
         for (const piece of pieces) {
           buffer.set(piece, at);
           at += piece.length;
+          freeBytes(piece);
         }
       };
-      this.#sent.set(`${start} ${sizeBytes}`, await upload.put(index, sizeBytes, fill, { isEarly: false }));
+      const chunk = await upload.put(index, sizeBytes, fill, { isEarly: false, isCached: kind !== "copied" });
+      this.#sent.set(`${start} ${sizeBytes}`, chunk);
     });
     return layout.map((span) => {
       const chunk = stored(span);

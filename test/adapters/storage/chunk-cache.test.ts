@@ -281,3 +281,15 @@ test("a stream goes through one buffer and leaves nothing in the cache, until it
   expect(cache.counts().diskBytes).toBeGreaterThan(5 * 200_000);
   await cache.close();
 });
+
+test("the last use of a chunk takes it from the cache if it is there, and otherwise does not put it there", async () => {
+  const { read, fetched } = origin();
+  const cache = openChunkCache(newDir(), { memoryBytes: 10 * MIB, diskBytes: 10 * MIB }, quiet);
+  freeBytes(await read(cache, "a", { isLastUse: true, mayBorrow: true }));
+  await cache.written();
+  expect(cache.counts()).toMatchObject({ memoryBytes: 0, diskBytes: 0 });
+  await read(cache, "b");
+  await read(cache, "b", { isLastUse: true });
+  expect(fetched).toEqual(["a", "b"]);
+  await cache.close();
+});

@@ -25,6 +25,7 @@ class File {
   storedBytes = 0;
   readonly chunks = new Map<string, Uint8Array>();
   readonly random = seededRandom(1);
+  readonly policy;
   readonly #ports;
   #stamp = 0;
 
@@ -58,7 +59,8 @@ class File {
       };
       return { put, commit, putZeros: (sizeBytes) => put(ZEROS_INDEX, sizeBytes, () => {}), close: async () => {} };
     };
-    const client = { map: { policy: { chunkSizeBytes, inlineLimitBytes: 0, keepVersions } }, readChunk, chunkUpload };
+    this.policy = { chunkSizeBytes, inlineLimitBytes: 0, keepVersions };
+    const client = { map: { policy: this.policy }, readChunk, chunkUpload };
     this.#ports = { client, space: new DraftSpace(new MemorySpool(4 * GIB)), by: "" };
   }
 
@@ -123,7 +125,7 @@ test("an append neither stores nor needs the long chunk before it", async () => 
   expect(await file.append(file.bytes(KIB))).toBe(KIB);
 });
 
-test.if(LONG)("once each chunk of 1 GiB has been changed, a change of 8 KiB stores 128 KiB, and all history stays", async () => {
+test.if(LONG)("once each chunk of 1 GiB has been changed, those places cost 128 KiB each, and all history stays", async () => {
   const file = new File();
   const model = file.bytes(GIB);
   await file.write(0, model);
@@ -135,8 +137,8 @@ test.if(LONG)("once each chunk of 1 GiB has been changed, a change of 8 KiB stor
     for (let offset = 0; offset < GIB; offset += 4 * MIB) await change(draft, offset);
   });
   expect(first).toBe(GIB);
-  for (let count = 0; count < (LONG ? 400 : 11); count += 1)
-    expect(await file.change((draft) => change(draft, file.page(GIB)))).toBe(128 * KIB);
+  for (let count = 0; count < 400; count += 1)
+    expect(await file.change((draft) => change(draft, (count % 256) * 4 * MIB + file.page(128 * KIB)))).toBe(128 * KIB);
   file.expectWholeHistory();
   expect(file.content.equals(model)).toBe(true);
 });
@@ -161,6 +163,30 @@ test.each([[100, 64 * MIB, 3], ...(LONG ? [[10, GIB, 300]] : [])])(
   },
 );
 
+test.each([4, 8])("the first change of a chunk of %i MiB stores three pieces, and later ones only their piece", async (size) => {
+  const file = new File({ chunkSizeBytes: size * MIB });
+  await file.append(file.bytes(size * MIB));
+  file.policy.chunkSizeBytes = 4 * MIB;
+  const change = (offset) => file.write(offset, file.bytes(8 * KIB));
+  expect([await change(MIB), chunkCountOf(file.head.current)]).toEqual([size * MIB, 3]);
+  expect([await change(MIB + 8 * KIB), await change(0), await change(512 * KIB)]).toEqual([128 * KIB, MIB, 128 * KIB]);
+});
+
+test("changes that are scattered over a chunk store eight pieces in one extent", async () => {
+  const file = new File();
+  const model = file.bytes(4 * MIB);
+  await file.append(model);
+  await file.change(async (draft) => {
+    for (let offset = 5; offset < 4 * MIB; offset += 400 * KIB) {
+      model.set(file.bytes(4 * KIB), offset);
+      await draft.write(offset, model.subarray(offset, offset + 4 * KIB));
+    }
+  });
+  expect([chunkCountOf(file.head.current), file.head.current.extents.length]).toEqual([8, 1]);
+  expect(file.content.equals(model)).toBe(true);
+  expect([await file.write(0, file.bytes(KIB)), await file.write(256 * KIB, file.bytes(KIB))]).toEqual([512 * KIB, 128 * KIB]);
+});
+
 test("a database that grows while its pages change keeps its slices", async () => {
   const file = new File();
   await file.append(file.bytes(3 * MIB));
@@ -177,7 +203,7 @@ test("slices that are all overwritten become one chunk again", async () => {
   const file = new File();
   await file.append(file.bytes(8 * MIB));
   await file.write(MIB, file.bytes(8 * KIB));
-  expect(chunkCountOf(file.head.current)).toBe(33);
+  expect(chunkCountOf(file.head.current)).toBe(4);
   await file.write(0, file.bytes(8 * MIB));
   expect(chunkCountOf(file.head.current)).toBe(2);
 });

@@ -62,7 +62,7 @@ interface Held {
   readonly bytes: Uint8Array;
   /** Reference count: the cache itself, a write to disk, and waiting or borrowing readers. At 0, the buffer is freed. */
   users: number;
-  /** Set during the first pass over a streamed chunk: the number of its bytes that have not been read yet. */
+  /** Set for a chunk that is kept only until it has been read: the number of its bytes that have not been read yet. */
   unreadBytes?: number | undefined;
 }
 
@@ -180,13 +180,13 @@ class TieredCache implements OpenChunkCache {
     return this.#counted("miss", bytes);
   }
 
-  #fetch({ key, signal, fetch, isStreamed = false }: CacheRead): Fetch {
+  #fetch({ key, signal, fetch, isStreamed = false, isLastUse }: CacheRead): Fetch {
     const waiting = { readers: 0 };
     const arrived = (bytes: Uint8Array): Held => {
       this.#fetches.delete(key);
       const isFirstPass = isStreamed && this.#streamed.get(key) === undefined;
       if (isFirstPass) this.#streamed.set(key, null);
-      const held = { bytes, users: 1 + waiting.readers, unreadBytes: isFirstPass ? bytes.length : undefined };
+      const held = { bytes, users: 1 + waiting.readers, unreadBytes: isFirstPass || isLastUse ? bytes.length : undefined };
       this.#drop(key); // `put` may have been faster
       this.#writeLater(key, held);
       this.#hold(key, held);
