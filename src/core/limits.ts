@@ -31,7 +31,7 @@ export const LARGE_INLINE_BYTES_MAX = 255 * KIB;
 /** The initial chunk size. It doubles for files that would need more than CHUNKS_MAX. Larger copies are no faster. */
 export const CHUNK_BYTES_DEFAULT = 4 * MIB;
 /** With direct shards, the chunks of S3's uploads are this many times as large, because each has the cost of k+m files. */
-export const LARGE_CHUNK_FACTOR = 4;
+export const LARGE_CHUNK_FACTOR = 2;
 export const CHUNK_BYTES_MAX = 64 * MIB;
 /** The fewest data shards of an erasure code. With one, the shards would be copies. */
 export const DATA_SHARDS_MIN = 2;

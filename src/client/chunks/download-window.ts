@@ -47,8 +47,8 @@ export interface DownloadWindowParts<Pinned> {
   readonly buffers: BufferPool | undefined;
   /** Whether a chunk that is larger than any window may be fetched whole. */
   readonly mayExceedWindow: boolean;
-  /** The most bytes of a chunk that one span may have from `start` on. Default: all of them. */
-  spanBytesMax?: ((chunk: PlacedChunk, start: number) => number) | undefined;
+  /** The most bytes of a chunk that one span may have from `start` on. */
+  spanBytesMax(chunk: PlacedChunk, start: number): number;
   /** Fetches and verifies bytes start … end of a chunk. */
   fetch(chunk: PlacedChunk, start: number, end: number, signal: AbortSignal): Promise<Uint8Array | DeferredSpan<Pinned>>;
 }
@@ -245,7 +245,7 @@ export class DownloadWindow<Pinned extends PinnedBytes> {
     const { memory, end } = this.#parts;
     const chunk = this.#nextChunk();
     const start = this.#plannedTo - chunk.startByte;
-    const spanBytesMax = this.#parts.spanBytesMax?.(chunk, start) ?? chunk.sizeBytes;
+    const spanBytesMax = this.#parts.spanBytesMax(chunk, start);
     const restBytes = Math.min(chunk.sizeBytes - start, end + 1 - this.#plannedTo, spanBytesMax);
     const isPrefetch = this.#spans.length > 0;
     if (this.#wantsWhole(chunk, restBytes) && memory.takeSpare(chunk.sizeBytes + LARGE_PIECE_BYTES)) {

@@ -19,7 +19,6 @@ import type { CachedChunk, CacheUse, PinChunk, PinnedBytes } from "../../core/po
 import { EventQueue } from "../../core/routing/event-queue.ts";
 import { chunksFrom, type NamedChunk } from "../../core/wire/extents.ts";
 import type { Version } from "../../core/wire/generated/messages.ts";
-import type { CallerCache } from "./chunk-cache.ts";
 import { CHUNK_HEDGE_MS } from "./chunk-stores.ts";
 import { type DeferredSpan, DownloadWindow } from "./download-window.ts";
 import {
@@ -33,9 +32,7 @@ import {
 } from "./range-read.ts";
 import { isZeros } from "./zeros.ts";
 
-export interface DownloadPorts extends RangePorts {
-  readonly chunkCache?: CallerCache | undefined;
-}
+export type DownloadPorts = RangePorts;
 
 /** Bytes start … end, inclusive. Both must be inside the content. */
 export interface ByteRange {
@@ -94,8 +91,7 @@ export async function* download<Pinned extends PinnedBytes = never>(
     timers: ports.runtime.timers,
     mayExceedWindow: isDirect,
     chunks: chunksFrom(version, start),
-    // A cache keeps whole chunks.
-    spanBytesMax: ports.chunkCache === undefined ? (chunk, start) => spanBytesMax(ports, chunk, start) : undefined,
+    spanBytesMax: (chunk, from) => spanBytesMax(ports, chunk, from, { start, end }),
     fetch: (chunk, start, end, signal) => {
       const what = `chunk ${chunk.index} of ${path}`;
       const wanted = { ...chunk, start, end, isIsolated: true, owner: path, what, download: window };
@@ -166,7 +162,7 @@ async function getChunk(
   signal: AbortSignal,
   buffers: BufferPool | undefined,
 ): Promise<Uint8Array> {
-  const { owner, start, end, mayBorrow, isStreamed, download } = wanted;
+  const { owner, start, end, mayBorrow, isStreamed, isLastUse, download } = wanted;
   if (isZeros(wanted)) return buffers?.take(end + 1 - start).fill(0) ?? new Uint8Array(end + 1 - start);
   const fetch = (into: BufferPool | undefined) => fetchChunk(ports, wanted, signal, into);
   const isRanged = wanted.isIsolated && isWorthRanging(wanted);
@@ -181,6 +177,7 @@ async function getChunk(
       end,
       mayBorrow,
       isStreamed,
+      isLastUse,
       buffers,
       signal,
       fetch: limited,

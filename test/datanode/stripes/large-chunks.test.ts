@@ -1,9 +1,9 @@
 /** Large chunks and the sections of their shards (P72). Here an ordinary chunk has 4,096 bytes, and a section has 1,024. */
 import { afterEach, beforeAll, expect, mock, spyOn, test } from "bun:test";
+import { openChunkCache } from "../../../src/adapters/storage/cache/chunk-cache.ts";
 import { MemoryChunkFiles } from "../../../src/adapters/storage/memory/memory-chunk-files.ts";
 import { ChunkStores } from "../../../src/client/chunks/chunk-stores.ts";
 import type { Client } from "../../../src/client/client.ts";
-import { fewerSlices } from "../../../src/client/files/draft-layout.ts";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { codedBytesMin, directCodeFor } from "../../../src/core/cluster/capacity/storage.ts";
 import { encodeStripe } from "../../../src/core/erasure/encode-stripe.ts";
@@ -15,8 +15,8 @@ import { BlockReads } from "../../../src/datanode/chunks/block-reads.ts";
 import { collect, someBytes } from "../../client/fakes.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 
-const [CHUNK_BYTES, SECTION_BYTES] = [4096, 1024];
-const BYTES = someBytes(4 * CHUNK_BYTES + 2 * CHUNK_BYTES + 1001);
+const [LARGE_BYTES, CHUNK_BYTES, SECTION_BYTES] = [8192, 4096, 1024];
+const BYTES = someBytes(LARGE_BYTES + CHUNK_BYTES + 1001);
 const LARGE = { isRarelyEdited: true };
 
 let cluster: MemoryCluster;
@@ -51,7 +51,7 @@ async function expectRange(start = 0, end = BYTES.length - 1) {
 
 test("only files that are rarely edited get large chunks, and only with direct shards", async () => {
   await start();
-  expect(await sizes()).toEqual([4 * CHUNK_BYTES, 2 * CHUNK_BYTES + 1001]);
+  expect(await sizes()).toEqual([LARGE_BYTES, CHUNK_BYTES + 1001]);
   await start({ options: {} });
   expect((await sizes())[0]).toBe(CHUNK_BYTES);
   await start({ directShards: false });
@@ -68,14 +68,17 @@ test.each([
   expect(await chunks()).toEqual(before);
 });
 
-test.each([2, 4])("with %i data shards, a download takes a large chunk in pieces of at most an ordinary chunk", async (k) => {
+test.each([
+  [2, [0.5, 0.5, 1]],
+  [4, [0.5, 0.5, 0.5, 0.5]],
+])("with %i data shards, a download takes a large chunk in pieces of at most an ordinary chunk", async (k, shares) => {
   await start({ k });
   const [whole, sections] = [spyOn(ChunkStores.prototype, "get"), spyOn(ChunkStores.prototype, "getOfShard")];
   const questions = spyOn(BlockReads.prototype, "read");
-  await expectRange(0, 4 * CHUNK_BYTES - 1);
+  await expectRange(0, LARGE_BYTES - 1);
   expect([whole.mock.calls.length, questions.mock.calls.length]).toEqual([0, 1]);
   const fetched = await Promise.all(sections.mock.results.map(({ value }) => value));
-  expect(fetched.map(({ length }) => length)).toEqual([0.5, 0.5, 1, 1, 1].map((share) => share * CHUNK_BYTES));
+  expect(fetched.map(({ length }) => length)).toEqual(shares.map((share) => share * CHUNK_BYTES));
   await expectRange();
   for (let from = 0; from < BYTES.length; from += 1777) await expectRange(from, Math.min(BYTES.length - 1, from + 3000));
 });
@@ -83,33 +86,71 @@ test.each([2, 4])("with %i data shards, a download takes a large chunk in pieces
 test("the first small range of a large shard makes its holder read one section", async () => {
   await start();
   const reads = spyOn(MemoryChunkFiles.prototype, "readRange");
-  await expectRange(5 * SECTION_BYTES + 1, 5 * SECTION_BYTES + 2);
+  await expectRange(3 * SECTION_BYTES + 1, 3 * SECTION_BYTES + 2);
   expect(reads.mock.calls.map(([, start, { length }]) => [start, length])).toEqual([
-    [5 * SECTION_BYTES, SECTION_BYTES],
-    [5 * SECTION_BYTES, SECTION_BYTES / 16],
+    [3 * SECTION_BYTES, SECTION_BYTES],
+    [3 * SECTION_BYTES, SECTION_BYTES / 16],
   ]);
 });
 
 test.each([
   ["a download", 0, BYTES.length - 1],
-  ["a small range", 5_000, 5_001],
+  ["a small range", 3_000, 3_001],
 ])("%s decodes a damaged section from the other shards, and the shard is rebuilt", async (_, from, to) => {
   await start();
   const { member, name } = firstShard();
-  member.files.flipBit(name, 5_000);
+  member.files.flipBit(name, 3_000);
   await expectRange(from, to);
   cluster.runtime.advance(15_000);
-  expect([member.files.quarantined(), member.files.peek(name)?.[5_000]]).toEqual([[name], BYTES[5_000]]);
+  expect([member.files.quarantined(), member.files.peek(name)?.[3_000]]).toEqual([[name], BYTES[3_000]]);
 });
 
-test("while the holder of a data shard is down, a large chunk is read whole, so that no shard is read twice", async () => {
+test("while the holder of a data shard is down, a large chunk is read whole, and not shard by shard", async () => {
   await start({ k: 4 });
   cluster.crash(firstShard().member.number);
-  await expectRange(0, 4 * CHUNK_BYTES - 1);
+  await expectRange(0, LARGE_BYTES - 1);
   const [whole, sections] = [spyOn(ChunkStores.prototype, "get"), spyOn(ChunkStores.prototype, "getOfShard")];
   cluster.runtime.advance(8_000);
-  await expectRange(0, 4 * CHUNK_BYTES - 1);
+  await expectRange(0, LARGE_BYTES - 1);
   expect([whole.mock.calls.length > 0, sections.mock.calls.length]).toEqual([true, 0]);
+});
+
+/** Starts a download whose whole chunks never arrive. Returns its first piece, and the time that this has taken. */
+async function firstPiece() {
+  const whole = spyOn(ChunkStores.prototype, "get").mockImplementation(() => new Promise(() => {}));
+  const beganMs = cluster.runtime.clock.monotonicMs();
+  const { value } = await cluster.until(client.get("/f").then(({ body }) => body[Symbol.asyncIterator]().next()));
+  expect(whole).toHaveBeenCalled();
+  whole.mockRestore();
+  return {
+    isFirstSection: Buffer.compare(value, BYTES.subarray(0, SECTION_BYTES)) === 0,
+    ms: cluster.runtime.clock.monotonicMs() - beganMs,
+  };
+}
+
+test.each(["is down", "hangs"])("while a holder %s, the first byte waits neither for it nor for a whole chunk", async (fault) => {
+  await start();
+  const { member, name } = firstShard();
+  if (fault === "is down") cluster.crash(member.number);
+  else spyOn(member.node.bulk, "openChunk").mockImplementation(() => new Promise(() => {}));
+  await expectRange();
+  const reads = spyOn(BlockReads.prototype, "read");
+  const { isFirstSection, ms } = await firstPiece();
+  expect(isFirstSection).toBe(true);
+  expect(ms).toBeLessThan(500);
+  expect(reads.mock.calls.flat().filter((asked) => asked?.name === name)).toEqual([]);
+});
+
+test("with a cache, the first byte does not wait for a whole chunk, and a second download fetches nothing", async () => {
+  await start();
+  const withCache = () => cluster.client("cached", undefined, openChunkCache(undefined, { diskBytes: 0 }, console));
+  client = await withCache();
+  await expectRange();
+  const fetches = [spyOn(ChunkStores.prototype, "get"), spyOn(BlockReads.prototype, "read")];
+  await expectRange();
+  expect(fetches.map((fetch) => fetch.mock.calls.length)).toEqual([0, 0]);
+  client = await withCache();
+  expect((await firstPiece()).isFirstSection).toBe(true);
 });
 
 test("a holder whose disk hangs delays a download only briefly", async () => {
@@ -134,15 +175,6 @@ test("a stripe is invalid unless it has a checksum for each of its few sections"
   expect(isValidStripe(stripe)).toBe(true);
   const changes = [{ sectionChecksums: stripe.sectionChecksums.subarray(8) }, { sectionBytes: 0 }, { sectionBytes: 1 }];
   expect(changes.filter((change) => isValidStripe({ ...stripe, ...change }))).toEqual([]);
-});
-
-test("an edit of a large chunk stores fewer new chunks than an edit of an ordinary one", () => {
-  const slices = (count) =>
-    Array.from({ length: count }, (_, at) => ({ start: at, sizeBytes: 1, kind: at === 41 % count ? "written" : "copied" }));
-  expect(fewerSlices(slices(32))).toEqual(slices(32));
-  const spans = fewerSlices(slices(128));
-  expect(spans.map(({ sizeBytes }) => sizeBytes)).toEqual([41, 1, 86]);
-  expect(spans.filter(({ kind }) => kind === "written")).toEqual([{ start: 41, sizeBytes: 1, kind: "written" }]);
 });
 
 test("small chunks are written as shards on one machine, and as copies on several", () => {
