@@ -3,7 +3,7 @@
 import type { Path } from "../base/ids.ts";
 import { parseJson } from "../base/json.ts";
 import { isAtOrBelow, USERS } from "../base/register-name.ts";
-import { isRootAccount } from "../cluster/accounts.ts";
+import { formatAuthor, isRootAccount } from "../cluster/accounts.ts";
 import { userNameIn } from "../cluster/user-authors.ts";
 import { guardedPath } from "./table.ts";
 
@@ -89,7 +89,7 @@ function namesRootKey(name: string): boolean {
 /** Whether the caller has this name or access key. A user is found with or without `user:`. */
 export function isBy({ who, accessKey, parentKey, path }: AuditEntry, name: string): boolean {
   if (path === USERS && namesRootKey(who) && namesRootKey(name)) return true;
-  return [who, userNameIn(who), accessKey, parentKey].includes(name);
+  return [who, formatAuthor(who), userNameIn(who), accessKey, parentKey].includes(name);
 }
 
 /** Whether the entry is about this directory, its settings as a bucket, or something below it. */

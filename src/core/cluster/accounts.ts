@@ -129,5 +129,10 @@ export function isRootAccount(name: string): boolean {
   return name === ROOT_ACCOUNT || isChartAccount(name);
 }
 
+/** The name of an account for people. No account can be called "root key". */
+export function formatAuthor(name: string): string {
+  return isRootAccount(name) ? "root key" : name;
+}
+
 /** The administrator that is derived from the secret of `qdfs server`. A new machine uses it once, to create its own accounts. */
 export const SECRET_ACCOUNT = "cluster-secret";

@@ -1,8 +1,10 @@
 /** Tables of files: listings, versions, the trash, and what will be deleted. */
+
 import { typedName } from "../base/path.ts";
 import { markerOf } from "../base/register-name.ts";
 import type { Column } from "../base/table.ts";
 import { formatCount, formatSize, formatTime, isoTime } from "../base/units.ts";
+import { formatAuthor } from "../cluster/accounts.ts";
 import type { ListEntry, Reclaimable, Version } from "../wire/generated/messages.ts";
 
 /** The path of a file, or of a directory with a slash at its end, as it can be typed. */
@@ -30,7 +32,7 @@ export const VERSION_COLUMNS: readonly Column<Pick<Version, "version" | "tombsto
   { title: "size", cell: ({ tombstone, sizeBytes }) => (tombstone ? "deleted" : formatSize(sizeBytes)), right: true },
   // Without its milliseconds, this time would make `--at` find the version before.
   { title: "written", cell: ({ writtenAtMs }) => isoTime(writtenAtMs)?.replace("T", " ") ?? "-" },
-  { title: "by", cell: ({ by }) => by },
+  { title: "by", cell: ({ by }) => formatAuthor(by) },
 ];
 
 export const RECLAIMABLE_COLUMNS: readonly Column<Reclaimable>[] = [

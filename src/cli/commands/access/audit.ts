@@ -6,6 +6,7 @@ import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { parseDirectoryPath, typedName } from "../../../core/base/path.ts";
 import { oneLine } from "../../../core/base/text.ts";
 import { formatMany, formatTime } from "../../../core/base/units.ts";
+import { formatAuthor } from "../../../core/cluster/accounts.ts";
 import { readLines } from "../../../host/local/line-file.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { checkMoment, parseMoment } from "../../flags/at-flag.ts";
@@ -131,7 +132,7 @@ function formatAuditEntry(entry: AuditEntry): string {
   const { time, who, from, what, path, source, version, outcome, times, accessKey, reason } = entry;
   const parts = [
     formatTime(Date.parse(time)),
-    (who || "(anonymous)").padEnd(15),
+    (formatAuthor(who) || "(anonymous)").padEnd(15),
     from.padEnd(15),
     what,
     entry.s3Operation && `(${entry.s3Operation})`,

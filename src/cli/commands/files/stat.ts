@@ -5,6 +5,7 @@ import type { Stat } from "../../../client/files/stat.ts";
 import type { Exit } from "../../../core/base/errors.ts";
 import { parseVersionedPath, typedName } from "../../../core/base/path.ts";
 import { formatCopies, formatCount, formatMany, formatSize, formatTime, isoTime } from "../../../core/base/units.ts";
+import { formatAuthor } from "../../../core/cluster/accounts.ts";
 import { isSealed } from "../../../core/register/sealed.ts";
 import { formatSafety, formatShards } from "../../../core/views/copies.ts";
 import { Kind, type Version } from "../../../core/wire/generated/messages.ts";
@@ -95,7 +96,7 @@ function formatStat(stat: Stat, safety: readonly string[]): string {
     ["checksum", head.checksum],
     ...(isSealed(head) ? [["encryption", "a client's key (SSE-C); checksums are those of the encrypted bytes"] as const] : []),
     ["modified", formatTime(head.modifiedAtMs)],
-    ["written", `${formatTime(head.writtenAtMs)}${head.by === "" ? "" : ` by ${head.by}`}`],
+    ["written", `${formatTime(head.writtenAtMs)}${head.by === "" ? "" : ` by ${formatAuthor(head.by)}`}`],
     ["mode", head.mode === 0 ? "-" : octal(head.mode)],
     ...(head.owner ? [["owner", `${head.owner.uid}:${head.owner.gid}`] as const] : []),
     ["content type", head.contentType || "-"],

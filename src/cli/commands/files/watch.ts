@@ -7,6 +7,7 @@ import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { parseDirectoryPath, typedName } from "../../../core/base/path.ts";
 import { oneLine } from "../../../core/base/text.ts";
 import { formatSize, formatTime, isoTime } from "../../../core/base/units.ts";
+import { formatAuthor } from "../../../core/cluster/accounts.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import type { Output } from "../../output/output.ts";
 
@@ -70,6 +71,6 @@ function show(output: Output, event: WatchEvent): void {
   const { path, version, deleted, link, sizeBytes, checksum, by } = event;
   const times = { modifiedAt: isoTime(event.modifiedAtMs), writtenAt: isoTime(event.writtenAtMs) };
   const what = deleted ? "deleted" : formatSize(sizeBytes);
-  const words = `${formatTime(event.writtenAtMs)}  ${typedName(path)}@${version}  ${what}${by === "" ? "" : `, by ${oneLine(by)}`}`;
+  const words = `${formatTime(event.writtenAtMs)}  ${typedName(path)}@${version}  ${what}${by === "" ? "" : `, by ${oneLine(formatAuthor(by))}`}`;
   output.row({ path, version, deleted, link, sizeBytes, checksum, ...times, by, position }, words);
 }
