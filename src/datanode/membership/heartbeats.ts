@@ -14,10 +14,12 @@ import type { HeartbeatRequest, JoinRequest, NodeLoad } from "../../core/wire/ge
 import { Worker } from "../../core/workers/worker.ts";
 import type { AdoptedMap } from "./adopted-map.ts";
 import { withOperatorAdvice } from "./enrollment.ts";
-import { isForeignServer, type SuperNodes } from "./supernodes.ts";
+import { isAway, isForeignServer, type SuperNodes } from "./supernodes.ts";
 
 /** The report that a node sends with every heartbeat. */
 export type NodeReport = Omit<HeartbeatRequest, "clusterId" | "mapVersion" | "mapGeneration" | "life" | "leaving">;
+
+const QUIET_FAILURES_MS = 10_000;
 
 /** Who may have a newer map while no leader answers. A peer may know of a SuperNode that was rebuilt elsewhere. */
 const MAP_SOURCES = ["peer", "standby"] as const;
@@ -39,6 +41,7 @@ export class Heartbeats {
   readonly #worker: Worker;
   #serial = 0;
   #lost = false;
+  #isFailureLasting = (): boolean => false;
   /** The codes of the failures that were logged since the last heartbeat that succeeded. */
   readonly #logged = new Set<string>();
   /** The sources from which a map has been requested, and which have not answered yet. */
@@ -130,11 +133,18 @@ export class Heartbeats {
       if (isPermanentRefusal(error)) this.#onFatal(error);
       if (error.code === "NOT_ALLOWED" && !leaving) void this.announceIncarnation();
       if (this.#lost && !leaving) for (const source of MAP_SOURCES) void this.#adoptMapOf(source);
-      if (!this.#logged.has(error.code))
-        this.#runtime.log.warn("the heartbeat to the SuperNode failed", { why: messageOf(withOperatorAdvice(error)) });
-      this.#logged.add(error.code);
+      this.#logFailure(error);
       this.#lost = true;
     }
+  }
+
+  /** Every restart and every failover makes a few heartbeats fail, so such failures are only logged once they last. */
+  #logFailure(error: QdfsError): void {
+    if (!this.#lost) this.#isFailureLasting = deadline(this.#runtime.clock, QUIET_FAILURES_MS);
+    const isOrdinary = isAway(error) || error.code === "NOT_ALLOWED";
+    if (this.#logged.has(error.code) || (isOrdinary && !this.#isFailureLasting())) return;
+    this.#runtime.log.warn("the heartbeat to the SuperNode failed", { why: messageOf(withOperatorAdvice(error)) });
+    this.#logged.add(error.code);
   }
 
   /**

@@ -59,6 +59,8 @@ export interface Admission {
   readonly store: NodeStore;
   /** Called when a new node was admitted, to store the node's identity. */
   readonly admitted: (reply: JoinReply) => void;
+  /** Whether it starts at the same time as the SuperNodes, so that it is normal that none answers yet. */
+  readonly isSupervised?: boolean;
   /** Called when a member is refused while it already serves. */
   readonly onFatal: (error: unknown) => void;
 }
@@ -156,7 +158,7 @@ async function firstMap(runtime: Runtime, supernodes: SuperNodes, admission: Adm
     if (!isAway(error)) throw error;
     // A start at another address may have changed the map, and ended before it could store it.
     if (isAwaitingFence(error)) return (await join(runtime, supernodes, request, known)).map;
-    runtime.log.warn("no SuperNode answers; serving with the stored cluster map");
+    runtime.log[admission.isSupervised ? "info" : "warn"]("no SuperNode answers; serving with the stored cluster map");
     void retryUntilAnswered(runtime, () => supernodes.call(joinTentatively)).catch(admission.onFatal);
     return known;
   }

@@ -64,7 +64,7 @@ test.if(WITH_MACHINES)("after the loss of all first disks, the other disks get S
   await Promise.all(network.machines.map((machine) => machine.crash()));
   for (const machine of network.machines) machine.wipe("data1");
   const runs = network.machines.map((machine) => machine.start(network.list(3, 2)));
-  for (const run of runs) await run.says("serving with the stored cluster map");
+  for (const run of runs) await run.says("the heartbeat to the SuperNode failed");
   await untilSuggested(node1, "qdfs recover --accept-loss");
   expect(await refused(node1, ["recover", "--only-supernodes"])).toContain("too few DataNodes answer");
   expect(await refused(node1, ["recover"])).toContain("rebuilt without dn-");
