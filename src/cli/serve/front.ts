@@ -4,11 +4,12 @@
  */
 
 import { type Client, connect } from "../../client/connect.ts";
+import { hasMetDamage } from "../../client/files/damaged-record.ts";
 import { tokenIn } from "../../core/access/token.ts";
 import { deadline, NEVER_GIVE_UP, retry } from "../../core/base/concurrency/retry.ts";
 import { codeOf, ignoreFailure, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { formatAddress } from "../../core/base/units.ts";
-import { IF_DATA_IS_LOST, salvageAdvice } from "../../core/cluster/map/salvage.ts";
+import { IF_DAMAGED, IF_DATA_IS_LOST, salvageAdvice } from "../../core/cluster/map/salvage.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { ServedConsole } from "../../frontends/console/serve.ts";
 import { type AccessKey, isSameKey } from "../../frontends/iam/keys/open-keys.ts";
@@ -141,7 +142,7 @@ export class Front {
     const log = new WaitingLog((text) => output.notice(text));
     const between = async (tries: number, failure: unknown): Promise<void> => {
       const why = `S3 is not available yet: ${messageOf(failure)}`;
-      if (member === undefined) log.note("s3", `${why}. ${IF_DATA_IS_LOST}`);
+      if (member === undefined) log.note("s3", `${why}. ${hasMetDamage(failure) ? IF_DAMAGED : IF_DATA_IS_LOST}`);
       else if (tries > QUIET_TRIES) log.note("s3", why);
       log.note("salvage", member && this.#found && salvageAdvice(this.#found.map));
       const [given, stored] = [wanted.s3.key, this.#found?.rootKey];
