@@ -280,10 +280,13 @@ export abstract class ClientCommand extends QdfsCommand {
   }
 
   async #connectTo(addresses: readonly string[], own: ClientOptions): Promise<Client> {
+    const isHopeless = this.#lacksAddress ? (await import("./local-stores.ts")).nothingStartsWithin(ABSENT_MS) : undefined;
     const options: ClientOptions = {
       addresses,
-      onWaiting: (reason, map) =>
-        void this.#explainWait(reason, addresses, map ? howToComplete(map) : howToStart(reason, addresses)),
+      onWaiting: (reason, map) => {
+        if (map === undefined && isHopeless?.()) throw reason;
+        void this.#explainWait(reason, addresses, map ? howToComplete(map) : howToStart(reason, addresses));
+      },
       timeoutMs: this.timeoutMs(),
       absentMs: Math.max(ABSENT_MS, this.#waitMs()),
     };

@@ -41,6 +41,12 @@ export async function findLocalStores(timeoutMs = Number.POSITIVE_INFINITY): Pro
   return { usual, others: [...byCluster.values()] };
 }
 
+/** Returns a test for whether this time has passed without a store at the default address, which reserves its ports first. */
+export function nothingStartsWithin(ms: number): () => boolean {
+  const endMs = performance.now() + ms;
+  return () => performance.now() >= endMs && !listReservedPorts().includes(SUPERNODE_PORT);
+}
+
 async function probe(port: number, timeoutMs: number): Promise<LocalStore | undefined> {
   const address = `127.0.0.1:${port}`;
   const [{ findHttpPort }, { userOfListener }, { realRuntime }] = await Promise.all([
