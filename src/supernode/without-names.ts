@@ -41,7 +41,7 @@ function withoutWorkerErrors<Server extends { readonly workers?: readonly Worker
 }
 
 function withoutDataDir(node: NodeStatus): NodeStatus {
-  return { ...node, directory: "", ...(node.fileSystem && { fileSystem: { ...node.fileSystem, dataDir: "" } }) };
+  return { ...node, directory: undefined, ...(node.fileSystem && { fileSystem: { ...node.fileSystem, dataDir: "" } }) };
 }
 
 export function statusWithoutNames(status: StatusReply, grant: Grant | undefined): StatusReply {

@@ -26,7 +26,8 @@ test("a name, or a number that a DataNode has had, is never taken for a port", (
 });
 
 test("an address that belongs to no DataNode, or to several, selects none", () => {
-  expect(() => parseNodeSelector("two")).toThrow("neither the name nor the address");
+  for (const text of ["", "dn-0", "two words", "disk/2"]) expect(() => parseNodeSelector(text)).toThrow("names no DataNode");
+  expect(() => parseNodeSelector("two")(MAP)).toThrow("neither a DataNode nor a machine");
   expect(() => parseNodeSelector("127.0.0.2:5001")(MAP)).toThrow("no DataNode at 127.0.0.2:5001");
   expect(() => parseNodeSelector("5002")(MAP)).toThrow("port 5002 belongs to dn-1 and dn-3");
   const replacing = mapOf({ grpc: NO_ADDRESS, vacated: "db:5001" }, { grpc: "db:5001" });

@@ -40,6 +40,15 @@ test("a drain has begun, so its command goes on waiting while the SuperNode rest
   expect(await endOf(drained(4), [draining(5), new QdfsError("CLUSTER_UNREACHABLE", "no SuperNode answers"), done])).toBe(done);
 });
 
+test("a replacement that stands still on a full store ends, and names the full disks", async () => {
+  const rebalance = { moving: 1, waiting: 9, moved: 0, files: 0, chunks: 0, sizeBytes: 0, waitsFor: [] };
+  const world = { nodes: 3, statuses: { 1: { directory: "/mnt/a" } }, status: { rebalance, quorums: [{ n: 2 }] } };
+  const { status } = observationsOf({ ...world, full: [1] });
+  await expect(endOf(restored([4]), [status])).rejects.toThrow("makes no progress: no room is left on dn-1 (h1:/mnt/a)");
+  const done = { ...status, rebalance: null, quorums: [{ n: 3 }] };
+  expect(await endOf(restored([4]), [...Array(400).fill(observationsOf(world).status), done])).toBe(done);
+});
+
 test("the old map of a SuperNode that does not lead neither cancels nor completes a change", async () => {
   const old = { ...observationsOf().status, ...LEADERLESS };
   const done = draining(0);
@@ -104,7 +113,7 @@ test("a rebuild that has met damage does not claim that every file has its copie
   expect(lackingFields(damaged)).toEqual({ chunksShortOfShards: 0, damagedCopies: 4 });
 });
 
-test("progress is printed at once in the beginning, and later once a minute", () => {
+test("progress is printed at once in the beginning, and later less and less often", () => {
   const runtime = new FakeRuntime();
   const printed: number[] = [];
   const print = progressPrinter({ notice: (text) => void printed.push(Number(text)) }, runtime);
@@ -112,8 +121,8 @@ test("progress is printed at once in the beginning, and later once a minute", ()
     print(String(Math.min(second, 3_000)));
     runtime.advance(1_000);
   }
-  expect(printed.slice(0, 3)).toEqual([0, 1, 2]);
-  expect(printed.filter((second) => second >= 1_200 && second < 1_800)).toHaveLength(10);
+  expect(printed.slice(0, 6)).toEqual([0, 5, 10, 20, 40, 80]);
+  if (!process.stderr.isTTY) expect(printed.slice(6)).toEqual([160, 320, 640, 1_280, 2_180, 3_000]);
   expect(printed.filter((second) => second === 3_000)).toHaveLength(1);
 });
 

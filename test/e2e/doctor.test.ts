@@ -82,14 +82,14 @@ describe("qdfs doctor", () => {
     expect(fix[1]).toStartWith("qdfs datanode --port 0 ");
     expect(fix[2]).toStartWith("qdfs remove --dead dn-3");
     const { stdout } = await cluster.run(["doctor"]);
-    expect(stdout.toString()).toContain("dn-3 does not answer");
+    expect(stdout.toString()).toMatch(/dn-3 \(\S+:\/\S+\) does not answer/);
 
     // A second node hangs. Half of the cluster is gone, and the doctor still reports it.
     cluster.node(1).signal("SIGSTOP");
     const frozen = await examined(cluster);
     expect(frozen.findings[0]).toMatchObject({ kind: "unwritable", severity: "critical", count: 1024 });
     expect(frozen.kinds).toContain("unreadable");
-    expect(frozen.findings.some(({ what }) => what.startsWith("dn-2 does not answer"))).toBe(true);
+    expect(frozen.findings.some(({ what }) => /^dn-2 \(.+\) does not answer/.test(what))).toBe(true);
     cluster.node(1).signal("SIGCONT");
     await cluster.node(2).start();
     await diagnosed(cluster, ({ healthy }) => healthy);
@@ -141,8 +141,8 @@ describe("qdfs doctor", () => {
       const held = await node();
       return held.heldForMs > 0 && { findings, metrics, held };
     }, "dn-2 is held back");
-    expect(findings.find(({ kind }) => kind === "node-flapping")?.what).toStartWith(
-      `dn-2 is flapping: it failed and returned ${held.flaps} times recently`,
+    expect(findings.find(({ kind }) => kind === "node-flapping")?.what).toContain(
+      `) is flapping: it failed and returned ${held.flaps} times recently`,
     );
     expect(held).toMatchObject({ id: "dn-2", state: "up", leads: 0 });
     expect(held.flaps).toBeGreaterThanOrEqual(3);

@@ -21,7 +21,7 @@ test.concurrent.if(LONG)("the load is remembered, and who was killed also by the
   const down = async () => (await events()).find(({ kind }) => kind === "node-down");
   expect(await until(down, "the event")).toMatchObject({ node: "dn-3", severity: "warning", words: "dn-3 is down" });
   const [top] = await cluster.rows<Top>(["top", "--json"]);
-  expect(top?.headline.sentence).toBe("All files can be read and written, but dn-3 does not answer.");
+  expect(top?.headline.sentence).toMatch(/^All files can be read and written, but dn-3 \(.+\) does not answer\.$/);
   expect(top?.nodes.map(({ ifItDied }) => ifItDied)).toEqual([1_024, 1_024, null]);
 
   const before = await events();
@@ -70,7 +70,7 @@ test.concurrent.if(LONG)(
     await displays("All files can be read and written.");
     await shows("dn-3 up", states);
     await cluster.node(2).stop("SIGKILL");
-    await displays("but dn-3 does not answer.");
+    await displays("but dn-3 (");
     await shows("dn-3 down", states);
 
     await cluster.supernode.stop("SIGKILL");

@@ -1,12 +1,13 @@
 /** Shared by `drain`, `remove`, `replace` and `recover`: the plan of a DataNode that leaves, and its progress. */
 
 import { fullHolders } from "../../client/admin/goals.ts";
+import { formatFull } from "../../client/admin/obstacles.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
 import { formatCopies, formatDuration, formatFiles, formatMany, formatSize } from "../../core/base/units.ts";
 import { thinStripes } from "../../core/cluster/capacity/storage.ts";
 import { standingOf, writesEverywhere } from "../../core/cluster/map/standing.ts";
-import { formatRebalance } from "../../core/views/cluster.ts";
+import { formatOutlook, formatRebalance } from "../../core/views/cluster.ts";
 import { formatStorageStatus } from "../../core/views/storage.ts";
 import type { ClusterMap, LeaveReply, NodeStatus, StatusReply } from "../../core/wire/generated/messages.ts";
 import { NodeState, Standing } from "../../core/wire/generated/messages.ts";
@@ -57,7 +58,14 @@ export function formatLoss({ losing, shardLoss }: Pick<LeaveReply, "losing" | "s
 
 /** The copies and shards that are still being made after DataNodes have left. */
 export const REPAIR_PROGRESS: Progress = {
-  lines: ({ rebalance, storage }) => [...(rebalance === null ? [] : formatRebalance(rebalance)), ...formatStorageStatus(storage)],
+  lines: (status) => {
+    const [moves = "", ...waits] = status.rebalance === null ? [] : formatOutlook(status.rebalance, "rebalancing: ");
+    const [shards = "", ...more] = formatStorageStatus(status);
+    const full = formatFull(status).map((what) => `  waiting: ${what}`);
+    // `qdfs status -v` has all reasons.
+    const [reason = ""] = [...waits, ...full, ...more];
+    return [moves, shards, reason].filter((line) => line !== "");
+  },
   shownBy: "qdfs status",
 };
 
@@ -65,9 +73,10 @@ export const REPAIR_PROGRESS: Progress = {
  * What is left to move off a DataNode. After a dead one has left the cluster, its last copies and shards are still being made.
  */
 export function leaveProgress(number: NodeNumber): Progress {
-  const lines = ({ nodes, rebalance, storage }: StatusReply): readonly string[] => {
+  const lines = (status: StatusReply): readonly string[] => {
+    const { nodes, rebalance } = status;
     const row = nodes.find(({ node }) => node.number === number);
-    const [moves, shards] = [rebalance === null ? [] : formatRebalance(rebalance), formatStorageStatus(storage)];
+    const [moves, shards] = [rebalance === null ? [] : formatRebalance(rebalance), formatStorageStatus(status)];
     if (row === undefined) return [...moves, ...shards];
     const left = `${nodeName(number)}: ${formatMany(row.partitions, "partition")}${formatShardsLeft(row)} left`;
     return [left, ...moves.slice(1), ...shards.slice(1)];

@@ -38,4 +38,4 @@ export async function setStorage(
   return reply;
 }
 
-export const STORAGE_PROGRESS: Progress = { lines: ({ storage }) => formatStorageStatus(storage), shownBy: "qdfs storage" };
+export const STORAGE_PROGRESS: Progress = { lines: formatStorageStatus, shownBy: "qdfs storage" };

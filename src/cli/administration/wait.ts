@@ -17,8 +17,8 @@ import { adviseIfInterrupted } from "../process/signals.ts";
 
 /** How many files are searched for those that cannot be read. */
 const SEARCHED_FILES_MAX = 10_000;
-/** The pause between two reports of progress is this share of the time so far, up to a maximum. */
-const REPORT_PAUSE = { share: 0.1, msMax: 60_000 };
+/** The pause between two reports of progress is the time so far, within these bounds. Nobody watches a pipe. */
+const REPORT_PAUSE = { msMin: 5_000, msMax: 60_000, msMaxInPipe: 900_000 };
 
 export type WaitingClient = Pick<Client, "status" | "examine">;
 
@@ -85,6 +85,7 @@ export async function waitForRebuild(
 /** Prints changed progress less and less often. A rebuild can take days, and its figures change with every status. */
 export function progressPrinter(output: Pick<Output, "notice">, { clock }: Pick<Runtime, "clock">): (text: string) => void {
   const beganMs = clock.monotonicMs();
+  const pauseMsMax = process.stderr.isTTY ? REPORT_PAUSE.msMax : REPORT_PAUSE.msMaxInPipe;
   let dueMs = beganMs;
   let printed = "";
   return (text) => {
@@ -92,7 +93,7 @@ export function progressPrinter(output: Pick<Output, "notice">, { clock }: Pick<
     if (text === "" || text === printed || nowMs < dueMs) return;
     output.notice(text);
     printed = text;
-    dueMs = nowMs + Math.min(REPORT_PAUSE.msMax, REPORT_PAUSE.share * (nowMs - beganMs));
+    dueMs = nowMs + Math.min(pauseMsMax, Math.max(REPORT_PAUSE.msMin, nowMs - beganMs));
   };
 }
 

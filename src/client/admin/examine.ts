@@ -5,7 +5,7 @@
 
 import { codeOf, ignoreFailure, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
-import { withHealth } from "../../core/cluster/health/health.ts";
+import { directoriesIn, withHealth } from "../../core/cluster/health/health.ts";
 import { otherLevelIn } from "../../core/cluster/levels/store-level.ts";
 import { forkAmong, type NodeHistory } from "../../core/cluster/map/fork.ts";
 import { isNewerMap } from "../../core/cluster/map/map.ts";
@@ -107,7 +107,7 @@ export async function examine(ports: ExaminePorts, filesMax: number, questions =
   // The DataNodes decide. The SuperNodes count only if no DataNode answers, as when a machine's only DataNode is down.
   const launch = launchOf(answers.slice(held.supernodes.length)) ?? launchOf(answers);
   const known = {
-    map: { ...withHealth(map, health), ...(launch && { launch }) },
+    map: { ...withHealth(map, health), ...(status && directoriesIn(status)), ...(launch && { launch }) },
     addedNodes,
     fork: forkAmong(map, histories),
     refusedByPeers: histories.flatMap(({ heard }) =>

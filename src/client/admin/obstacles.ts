@@ -6,6 +6,7 @@ import { nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
 import { formatMany } from "../../core/base/units.ts";
 import { isGone, standingOf } from "../../core/cluster/map/standing.ts";
+import { nodeLabel } from "../../core/cluster/membership/places.ts";
 import { NodeState, Standing, type StatusReply } from "../../core/wire/generated/messages.ts";
 
 /** The most damaged copies that an error names. */
@@ -39,7 +40,9 @@ export function blockedMove(status: StatusReply): QdfsError | undefined {
   ];
   // Partitions that move without a complaint may be taking a long inventory.
   const isMoving = Boolean(rebalance?.moving) && rebalance?.waitsFor.length === 0;
-  const reasons = isMoving ? [] : [...(rebalance?.waitsFor ?? []), ...shards];
+  const waits = isMoving ? [] : [...(rebalance?.waitsFor ?? []), ...shards];
+  // A full disk can hold a change up without any complaint, for example if it has no room for the cluster map.
+  const reasons = waits.length > 0 ? waits : formatFull(status);
   return lostData(status) ?? (reasons.length === 0 ? undefined : unfinished(reasons.join("; ")));
 }
 
@@ -66,6 +69,12 @@ export function unrepairedDamage(status: StatusReply): QdfsError | undefined {
 
 function formatUnreadable({ storage }: StatusReply): readonly string[] {
   return storage?.unreadable ? [`too few shards of ${formatMany(storage.unreadable, "chunk")} are within reach`] : [];
+}
+
+/** A DataNode that leaves needs no room. */
+export function formatFull({ nodes }: StatusReply): readonly string[] {
+  const full = nodes.filter(({ node }) => node.full && node.state === NodeState.UP && standingOf(node) === Standing.MEMBER);
+  return full.length === 0 ? [] : [`no room is left on ${andList(full.map(nodeLabel))}`];
 }
 
 function formatDown({ nodes }: StatusReply): readonly string[] {

@@ -5,7 +5,7 @@
 import { andList } from "../base/text.ts";
 import { type DoctorFinding, SEVERITIES } from "./finding.ts";
 
-const CAUSES: ReadonlySet<string> = new Set(["node-down", "node-unreachable", "disk-refused", "elsewhere"]);
+const CAUSES: ReadonlySet<string> = new Set(["machine-down", "node-down", "node-unreachable", "disk-refused", "elsewhere"]);
 const CONSEQUENCES: ReadonlySet<string> = new Set(["unwritable", "unreadable", "no-copy", "below-n", "exposed", "shards-kept"]);
 
 /** `findings`: those of diagnose.ts, worst first. */

@@ -3,7 +3,9 @@
 import { nodeName } from "../base/ids.ts";
 import { formatCount } from "../base/units.ts";
 import { STATE_NAMES } from "../cluster/health/state-names.ts";
+import { nodeOf } from "../cluster/map/map.ts";
 import { isMajority } from "../cluster/map/supernodes.ts";
+import { formatPlace, placeOf } from "../cluster/membership/places.ts";
 import { NodeState } from "../wire/generated/messages.ts";
 import { exposures, hasLastShards, hostExposures, LAST_SHARDS, type Outcome } from "./exposure.ts";
 import {
@@ -18,7 +20,11 @@ import { observedSuperNodes } from "./supernodes.ts";
 
 export interface HealthRow {
   readonly id: string;
+  /** The machine and the path of a DataNode's disk, as far as they are known. Empty for a SuperNode. */
+  readonly disk: string;
   readonly state: string;
+  /** Whether its disk refuses new data. */
+  readonly full: boolean;
   /** In this and the following fields, null means unknown. */
   readonly version: string | null;
   /** How far its clock is ahead of ours, and the margin of error. */
@@ -56,6 +62,8 @@ export function healthRows(observations: Observations): readonly HealthRow[] {
   const byNode = new Map(exposures(observations.map, answering(observations)).map((exposure) => [exposure.node, exposure]));
   const superNodes = observations.superNodes.map((server) => ({
     id: server.name,
+    disk: "",
+    full: false,
     state: typeof server.answer === "string" ? "no answer" : "up",
     ...spoken(server),
     usedBytes: null,
@@ -69,7 +77,9 @@ export function healthRows(observations: Observations): readonly HealthRow[] {
     const known = status !== undefined && status.version !== "";
     return {
       id: nodeName(number),
+      disk: formatPlace(placeOf(observations.map, nodeOf(observations.map, number))),
       state: formatServerState(server, status?.node.state),
+      full: typeof server.answer !== "string" && status?.node.full === true,
       ...spoken(server),
       usedBytes: known ? status.usedBytes : null,
       capacityBytes: known ? status.capacityBytes : null,

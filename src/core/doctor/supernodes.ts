@@ -112,7 +112,8 @@ export function recoverHint(observations: Observations): string {
   return shellCommand`qdfs recover --accept-loss   # on ${host}, only if the silent servers are permanently lost; first try --dry-run, which shows the data that is lost with them`;
 }
 
-export function superNodeFindings(observations: Observations): readonly DoctorFinding[] {
+/** `explained`: the SuperNodes whose silence is a part of another finding. */
+export function superNodeFindings(observations: Observations, explained: readonly number[] = []): readonly DoctorFinding[] {
   const { status, map } = observations;
   const members = observedSuperNodes(observations);
   if (status === undefined && (!hasSeveral(map) || members.every(({ silence }) => silence !== undefined)))
@@ -120,7 +121,9 @@ export function superNodeFindings(observations: Observations): readonly DoctorFi
   const isLed = ledStatus(observations) !== undefined;
   return [
     ...alarmFindings(observations),
-    ...(isLed ? members.flatMap((member) => awayFindings(observations, member)) : [noneLeads(observations, members)]),
+    ...(isLed
+      ? members.filter(({ number }) => !explained.includes(number)).flatMap((member) => awayFindings(observations, member))
+      : [noneLeads(observations, members)]),
     ...placementFindings(map, members),
     ...singleMachineFindings(observations, members),
   ];
@@ -175,7 +178,7 @@ function noneLeads(observations: Observations, members: readonly ObservedSuperNo
   });
 }
 
-function awayFindings(
+export function awayFindings(
   observations: Observations,
   { number, name, address, silence }: ObservedSuperNode,
 ): readonly DoctorFinding[] {

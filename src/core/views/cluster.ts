@@ -8,6 +8,7 @@ import { canHoldBytes } from "../cluster/capacity/total-space.ts";
 import { STATE_NAMES } from "../cluster/health/state-names.ts";
 import { NO_ADDRESS } from "../cluster/map/map.ts";
 import { standingOf } from "../cluster/map/standing.ts";
+import { machineName } from "../cluster/membership/places.ts";
 import { quorumName } from "../cluster/quorum/quorum-spec.ts";
 import type { AdaptiveStatus, Garbage, NodeStatus, Rebalance, StatusReply } from "../wire/generated/messages.ts";
 import { type Node, NodeState, type Policy, Standing } from "../wire/generated/messages.ts";
@@ -27,10 +28,17 @@ export interface NodeRow {
   readonly zone: string;
   /** The machine that the DataNode runs on; empty if unknown. */
   readonly hostId: string;
+  /** The machine and the path of the disk, as their owner knows them; empty if unknown or hidden. */
+  readonly machine: string;
+  readonly directory: string;
   readonly weight: number;
   readonly state: string;
   /** Whether partitions are placed on the DataNode: member, draining, replaced (while it is down), dead. */
   readonly standing: string;
+  /** Whether its disk refuses new data. */
+  readonly full: boolean;
+  /** Whether its drain has finished. */
+  readonly drained: boolean;
   /** Partitions of which it is a replica; while it drains, what is left to move. */
   readonly partitions: number;
   /** The files that are assigned to it. It may lack some of them, above all while it is down or catching up. */
@@ -71,9 +79,13 @@ export function nodeRow(status: NodeStatus): NodeRow {
     http,
     zone,
     hostId,
+    machine: machineName(node),
+    directory: status.directory ?? "",
     weight,
     state,
     standing,
+    full: node.state === NodeState.UP && node.full === true,
+    drained: standingOf(node) === Standing.DRAINING && partitions === 0 && !status.mayHoldShards,
     partitions,
     files,
     bytes,
@@ -101,7 +113,12 @@ export function nodeRow(status: NodeStatus): NodeRow {
  */
 export function nodeNews(row: NodeRow): object {
   const { id, grpc, state, standing, partitions, catchingUp, heldForMs, badCopiesFound, badCopiesRepaired, version } = row;
-  const copies = { isCatchingUp: catchingUp > 0, bad: badCopiesFound - badCopiesRepaired, areNone: partitions === 0 };
+  const copies = {
+    isCatchingUp: catchingUp > 0,
+    bad: badCopiesFound - badCopiesRepaired,
+    areNone: partitions === 0,
+    drained: row.drained,
+  };
   return { id, grpc, state, standing, copies, isHeld: heldForMs > 0, version };
 }
 
@@ -128,11 +145,15 @@ function stateName(node: Node): string {
   return STATE_NAMES[node.state];
 }
 
-function formatNodeState({ state, standing, partitions, catchingUp, heldForMs }: NodeRow): string {
-  const words = [state];
-  if (standing !== "member" && standing !== state) words.push(standing);
-  if (standing !== "member")
+/** `isBrief` leaves out the partitions. */
+export function formatNodeState(row: NodeRow, isBrief = true): string {
+  const { state, standing, drained, partitions, catchingUp, heldForMs } = row;
+  const words = [...new Set([state, standing])].flatMap((word) =>
+    word === "member" ? [] : drained && word === "draining" ? "drained" : word,
+  );
+  if (standing !== "member" && !isBrief)
     words.push(partitions === 0 ? "no partitions assigned" : `${formatMany(partitions, "partition")} left`);
+  if (row.full) words.push("full");
   if (catchingUp > 0) words.push(`catching up (${formatCount(catchingUp)})`);
   if (heldForMs > 0) words.push(`held back (${formatDuration(heldForMs)})`);
   return words.join(", ");
@@ -173,12 +194,11 @@ export function formatUnconfirmed(rows: readonly NodeRow[]): Readonly<Record<str
   return Object.fromEntries(lines);
 }
 
-/** What the quorum means, for readers who do not know n, w and r. A quorum that is changing needs the full description. */
+/** What the quorum means, for readers who do not know n, w and r. */
 export function formatQuorumMeaning(status: StatusReply): string {
   const { n, w, r, sinceMs } = status.policy;
-  if (!sinceMs && status.quorums.length > 0) return formatQuorumStatus(status);
   const meaning = n === 1 ? "1 copy of each file" : `${n} copies of each file; a write needs ${w} and a read ${r}`;
-  return `${meaning} (quorum n=${n},w=${w},r=${r})`;
+  return `${meaning} (quorum n=${n},w=${w},r=${r})${sinceMs || status.quorums.length === 0 ? "" : ", not in force yet"}`;
 }
 
 /** The quorum in words. */
@@ -241,31 +261,63 @@ export function formatGarbage(garbage: Garbage | null | undefined): readonly str
   ];
 }
 
-/**
- * Columns that have the same value for all these nodes are left out. `isBrief` also leaves out those for experts. Scripts read
- * the full table by position, so its columns keep their order.
- */
-export function nodeColumns(rows: readonly NodeRow[], isBrief = false): readonly Column<NodeRow>[] {
-  const zones = rows.some((row) => row.zone !== "");
-  const hosts = new Set(rows.map(({ hostId }) => hostId)).size > 1;
-  const weights = rows.some((row) => row.weight !== 1);
-  const detail = (column: Column<NodeRow>): Column<NodeRow>[] => (isBrief ? [] : [column]);
+const USED: Column<NodeRow> = {
+  title: "bytes",
+  cell: (row) => (row.usedBytes + row.capacityBytes === 0 ? "-" : formatSize(row.usedBytes)),
+  right: true,
+};
+const CAPACITY: Column<NodeRow> = {
+  title: "capacity",
+  cell: (row) => (row.capacityBytes === 0 ? "-" : formatSize(canHoldBytes(row))),
+  right: true,
+};
+const ADDRESS: Column<NodeRow> = { title: "address", cell: (row) => (row.grpc === NO_ADDRESS ? "?" : row.grpc) };
+
+/** What an owner needs to know of each disk. Whoever may not see the paths gets the addresses. */
+export function diskColumns(rows: readonly NodeRow[]): readonly Column<NodeRow>[] {
   return [
     { title: "node", cell: (row) => row.id },
-    { title: "state", cell: formatNodeState },
-    ...detail({ title: "phi", cell: (row) => formatPhi(row.suspicion), right: true }),
-    ...detail({ title: "flaps", cell: (row) => formatCount(row.flaps), right: true }),
-    { title: "address", cell: (row) => (row.grpc === NO_ADDRESS ? "?" : row.grpc) },
-    ...(zones ? [{ title: "zone", cell: (row: NodeRow) => row.zone }] : []),
-    ...(hosts ? [{ title: "host", cell: (row: NodeRow) => row.hostId || "?" }] : []),
-    ...(weights ? detail({ title: "weight", cell: (row) => `${row.weight}`, right: true }) : []),
-    { title: isBrief ? "files assigned" : "files", cell: (row) => formatCount(row.files), right: true },
-    { title: "bytes", cell: (row) => (row.usedBytes + row.capacityBytes === 0 ? "-" : formatSize(row.usedBytes)), right: true },
-    ...(rows.some(({ shards }) => shards > 0)
-      ? [{ title: "shards", cell: (row: NodeRow) => formatSize(row.shardBytes), right: true }]
-      : []),
-    { title: "capacity", cell: (row) => (row.capacityBytes === 0 ? "-" : formatSize(canHoldBytes(row))), right: true },
-    ...detail({ title: "home", cell: (row) => formatCount(row.leads), right: true }),
+    { title: "state", cell: (row) => formatNodeState(row) },
+    { title: "machine", cell: (row) => row.machine || "?" },
+    rows.some(({ directory }) => directory !== "") ? { title: "disk", cell: (row) => row.directory || "?" } : ADDRESS,
+    { ...USED, title: "used" },
+    CAPACITY,
+  ];
+}
+
+/**
+ * All details. Columns that have the same value for all these nodes are left out. Scripts read this table by position, so its
+ * columns keep their order.
+ */
+export function nodeColumns(rows: readonly NodeRow[]): readonly Column<NodeRow>[] {
+  const when = (isShown: boolean, column: Column<NodeRow>): Column<NodeRow>[] => (isShown ? [column] : []);
+  return [
+    { title: "node", cell: (row) => row.id },
+    { title: "state", cell: (row) => formatNodeState(row, false) },
+    { title: "phi", cell: (row) => formatPhi(row.suspicion), right: true },
+    { title: "flaps", cell: (row) => formatCount(row.flaps), right: true },
+    ADDRESS,
+    ...when(
+      rows.some((row) => row.zone !== ""),
+      { title: "zone", cell: (row) => row.zone },
+    ),
+    ...when(new Set(rows.map(({ hostId }) => hostId)).size > 1, { title: "host", cell: (row) => row.hostId || "?" }),
+    ...when(
+      rows.some((row) => row.weight !== 1),
+      { title: "weight", cell: (row) => `${row.weight}`, right: true },
+    ),
+    { title: "files", cell: (row) => formatCount(row.files), right: true },
+    USED,
+    ...when(
+      rows.some(({ shards }) => shards > 0),
+      { title: "shards", cell: (row) => formatSize(row.shardBytes), right: true },
+    ),
+    CAPACITY,
+    { title: "home", cell: (row) => formatCount(row.leads), right: true },
     { title: "ops/s", cell: (row) => formatCount(Math.round(row.opsPerSec)), right: true },
+    ...when(
+      rows.some(({ directory }) => directory !== ""),
+      { title: "disk", cell: (row) => row.directory || "?" },
+    ),
   ];
 }

@@ -6,7 +6,8 @@ import type { HealthRow, HostRow } from "../doctor/health-rows.ts";
 
 export const SERVER_COLUMNS: readonly Column<HealthRow>[] = [
   { title: "server", cell: ({ id }) => id },
-  { title: "state", cell: ({ state }) => state },
+  { title: "disk", cell: ({ disk }) => disk },
+  { title: "state", cell: ({ state, full }) => (full ? `${state}, full` : state) },
   { title: "version", cell: ({ version }) => version ?? "-" },
   { title: "clock", cell: formatClock, right: true },
   { title: "used", cell: ({ usedBytes }) => (usedBytes === null ? "-" : formatSize(usedBytes)), right: true },

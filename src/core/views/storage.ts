@@ -11,7 +11,8 @@ import {
   formatStorageWork,
   thinStripes,
 } from "../cluster/capacity/storage.ts";
-import type { SetStorageReply, StorageScheme, StorageStatus } from "../wire/generated/messages.ts";
+import { isLeaderless } from "../cluster/map/supernodes.ts";
+import type { SetStorageReply, StatusReply, StorageScheme, StorageStatus } from "../wire/generated/messages.ts";
 
 export const DIRECT_SHARDS = "clients write shards directly, and the DataNodes check the parity";
 
@@ -94,8 +95,11 @@ export function formatStoragePlan(
 }
 
 /** Describes the state of erasure coding. Empty if the cluster has no code and no shards. */
-export function formatStorageStatus(storage: StorageStatus | null | undefined): readonly string[] {
+export function formatStorageStatus(status: StatusReply): readonly string[] {
+  const { storage } = status;
   if (!storage) return [];
+  if (isLeaderless(status))
+    return [`storage ${formatCode(storage)}: the space in shards and copies is unknown while no SuperNode leads`];
   const { copyBytes, shardBytes, settled, waitsFor, collectingWaitsFor, unreadable, spares } = storage;
   const thin = thinStripes(storage);
   const work = settled ? "all as it should be" : formatStorageWork(storage);

@@ -8,6 +8,7 @@ import { NO_BYTES } from "../../core/base/bytes.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { checkedDirectory } from "../../core/base/register-name.ts";
+import { namesDisk } from "../../core/cluster/membership/node-names.ts";
 import { tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
 import { INLINE_BYTES_MAX } from "../../core/limits.ts";
 import { NS_PER_MS } from "../../core/register/attributes.ts";
@@ -149,6 +150,9 @@ export class FileOperations {
     if (request.describeCluster) return { ...empty, cluster: await this.#cluster() };
     if (request.checkTrash) return { ...empty, inTrash: await isInTrash(this.#client, this.#path) };
     const { recursive, datanode, eventual, limit, after, allowIncomplete } = request;
+    // This client has the server's map, whose paths the caller may not be allowed to know.
+    if (namesDisk(datanode))
+      throw new QdfsError("BAD_USAGE", "over gRPC, give the name or the address of a DataNode, not its disk");
     const count = Math.min(limit || ENTRIES_MAX, ENTRIES_MAX);
     if (request.leftOut) {
       await this.#client.refreshMap();

@@ -52,6 +52,14 @@ describe("a signed map", () => {
     expect([refusal(shown, "person"), refusal(shown)]).toEqual([undefined, "BAD_REQUEST"]);
   });
 
+  test("hides the paths of the disks like the accounts, and protects them", () => {
+    const map = sent(signedMap({ ...SIGNED, directories: [{ node: 1, path: "/mnt/disk1" }] }, (text) => signatureOf(text, KEY)));
+    const shown = sent(withoutAccounts(map));
+    expect([refusal(map), refusal(shown, "person")]).toEqual([undefined, undefined]);
+    expect(JSON.stringify(shown)).not.toContain("/mnt/disk1");
+    expect(refusal(sent({ ...map, directories: [{ node: 1, path: "/mnt/disk2" }] }))).toBe("BAD_REQUEST");
+  });
+
   /**
    * The signature field is a group (wire type 3) here. A reader that skips it finds its end in the last byte of `end`. A reader
    * that ignores the wire type finds the signature in its first 122 bytes, and then a new version and an admin.

@@ -33,7 +33,7 @@ test.if(WITH_MACHINES)("a disk and then a machine are replaced while a client wr
   // The first disk of node3 also holds its SuperNode.
   const { name, others } = failDisk(node3, readies[2], "data1");
   await untilSuggested(node1, `qdfs replace ${name}`);
-  expect(await node1.ok(["replace", name, "--dry-run"])).toContain(`to be replaced: ${name} at node3:`);
+  expect(await node1.ok(["replace", name, "--dry-run"])).toContain(`to be replaced: ${name} (node3:/`);
   expect(readdirSync(join(node3.disks, "data1"))).not.toContain("dn1");
   expect(await type(node1, "replace-disk", { "dn-3": name })).toBe(`${name} was replaced by dn-7; every file has 3 copies\n`);
   expect(node3.pids()).toContainValues(others.map(({ pid }) => pid));

@@ -34,5 +34,5 @@ test.if(LONG)("commands take a DataNode's address, and errors give it", async ()
     expect([Exit.USAGE, Exit.NOT_FOUND]).not.toContain<number | null>(result.exit);
   }
   for (const index of [0, 1, 2]) await cluster.node(index).stop();
-  expect((await cluster.run(["doctor"])).stdout.toString()).toContain(`dn-2 is ${address}`);
+  expect((await cluster.run(["doctor"])).stdout.toString()).toMatch(/^dn-2 +\S+:\/\S+ /m);
 });

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { consistencyFor } from "../../../src/cli/flags/request-quorum.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { FREE_BYTES_MIN } from "../../../src/core/limits.ts";
-import { nodeColumns } from "../../../src/core/views/cluster.ts";
+import { diskColumns, nodeColumns } from "../../../src/core/views/cluster.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { fails, scratch, startCluster } from "../../support/harness.ts";
 import { withCommandsInProcess } from "../commands-in-process.ts";
@@ -155,7 +155,8 @@ test("bench says how to delete the files that it leaves", async () => {
 test("status shows the capacity that a DataNode can use, and its weight only among the details", async () => {
   const [first] = JSON.parse(await qdfs("status --json")).nodes;
   const row = { ...first, usedBytes: 2 ** 30, capacityBytes: 2 ** 40, freeBytes: 9 * 2 ** 30 + FREE_BYTES_MIN, weight: 257_956 };
-  const cells = (isBrief) => Object.fromEntries(nodeColumns([row], isBrief).map(({ title, cell }) => [title, cell(row)]));
+  const cells = (isBrief) =>
+    Object.fromEntries((isBrief ? diskColumns : nodeColumns)([row]).map(({ title, cell }) => [title, cell(row)]));
   expect(cells(true).capacity).toBe("10.0 GiB");
   expect(cells(true)).not.toHaveProperty("weight");
   expect(cells(false).weight).toBe("257956");

@@ -32,16 +32,16 @@ test("gRPC's List gives the state of each copy", async () => {
   expect(await list("dn-3")).toMatchObject({ entries: [{ copy: "unknown" }], unconfirmed: expect.stringMatching(/./) });
 });
 
-test("status is brief on a terminal, explains the rest with -v, and keeps its columns in a pipe", async () => {
-  const brief = await onTerminal(["status"], "qdfs status -v", cluster.env);
+test("status is brief, also in a pipe, and explains the rest with -v", async () => {
+  const brief = (await cluster.ok(["status"])).stdout.toString();
   expect(brief).toContain("3 copies of each file; a write needs 2 and a read 2");
-  expect(brief).toContain("files assigned");
-  expect(brief).toContain("dn-3 should hold 1 file, but may have missed recent writes");
-  expect(brief).not.toMatch(/ phi |flaps|home|map version|custom/);
+  expect(brief).toMatch(/^node +state +machine +disk +used +capacity$/m);
+  expect(brief).not.toMatch(/ phi |flaps| home |map version|custom/);
   expect(await onTerminal(["status", "-v"], "whose writes it coordinates", cluster.env)).toMatch(/^node +state +phi +flaps/m);
-  const piped = (await cluster.ok(["status"])).stdout.toString();
-  expect(piped).toMatch(/^node +state +phi +flaps +address +files +bytes +capacity +home +ops\/s$/m);
-  expect(piped).toContain("quorum majority (n=3, w=2, r=2)");
+  const { stdout, stderr } = await cluster.ok(["status", "-v"]);
+  expect(stdout.toString()).toMatch(/^node +state +phi +flaps +address +files +bytes +capacity +home +ops\/s +disk$/m);
+  expect(stdout.toString()).toContain("quorum majority (n=3, w=2, r=2)");
+  expect(stderr).toContain("dn-3 should hold 1 file, but may have missed recent writes");
   expect((await cluster.status()).quorum.name).toBe("custom");
 });
 

@@ -205,8 +205,8 @@ describe.if(BROWSER !== undefined)("the page", () => {
       await putText(cluster, "/news", "so the numbers move");
       await page.locator("small", { hasText: `${(await cluster.status()).files} file` }).waitFor();
       await cluster.node(2).stop("SIGKILL");
-      await page.getByRole("heading", { name: "All files can be read and written, but dn-3 does not answer." }).waitFor();
-      expect(await page.title()).toBe("All files can be read and written, but dn-3 does not answer.");
+      await page.getByRole("heading", { name: /^All files can be read and written, but dn-3 \(.+\) does not answer/ }).waitFor();
+      expect(await page.title()).toMatch(/^All files can be read and written, but dn-3 \(.+\) does not answer/);
       await page.getByText("one more would stop").waitFor();
       await cluster.node(1).stop("SIGKILL");
       await page.getByText("too few nodes are available").waitFor();

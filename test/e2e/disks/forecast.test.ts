@@ -19,6 +19,6 @@ test.if(LONG)("status and doctor announce a full disk from the samples that a Da
   database.close();
   await cluster.node(0).start();
   const warning = "the disk will be full in about 12 days";
-  await until(async () => (await cluster.run(["status"])).stdout.toString().includes(`! dn-1: ${warning}`), "the forecast");
+  await until(async () => (await cluster.run(["status"])).stdout.toString().includes(`): ${warning}`), "the forecast");
   expect((await cluster.run(["doctor"])).stdout.toString()).toContain(warning);
 });

@@ -4,7 +4,7 @@ import { joinCommand } from "../../../core/access/token-commands.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { nodeName } from "../../../core/base/ids.ts";
 import { requireUnusedName } from "../../../core/cluster/accounts.ts";
-import { nodesAt, parseNodeSelector } from "../../../core/cluster/membership/node-names.ts";
+import { namesDisk, nodesAt, parseNodeSelector } from "../../../core/cluster/membership/node-names.ts";
 import type { Account } from "../../../core/wire/generated/messages.ts";
 import type { WantedKey } from "../../../frontends/iam/keys/s3-keys.ts";
 import { ClientCommand } from "../../base/base-command.ts";
@@ -110,7 +110,7 @@ class TokenRevokeCommand extends ClientCommand {
 
   override async run(output: Output): Promise<Exit> {
     const { name, role } = await this.withClient(async (client) => {
-      const isNode = nodesAt(client.map, this.name).length > 0;
+      const isNode = namesDisk(this.name) || nodesAt(client.map, this.name).length > 0;
       const name = isNode ? nodeName(parseNodeSelector(this.name)(client.map)) : this.name;
       return { name, role: await revoke(client, name) };
     });

@@ -81,7 +81,7 @@ export class LsCommand extends ClientCommand {
   });
   readonly newestFirst = Option.Boolean("-t,--newest-first", false, { description: "sort by modification time" });
   readonly node = Option.String("--node", {
-    description: "ID list the files that this DataNode (a name or an address) should hold, and check that it does",
+    description: "NODE list the files that this DataNode should hold, and check that it does",
   });
   readonly limit = Option.String("--limit", { description: "K list at most this many entries" });
   readonly after = Option.String("--after", { description: "PATH list only entries after this one" });

@@ -42,7 +42,9 @@ export class RepairCommand extends ClientCommand {
     ],
   });
 
-  readonly node = Option.String("--node", { description: "ID repair only the copies on this DataNode, as in dn-2" });
+  readonly node = Option.String("--node", {
+    description: "NODE repair only the copies on this DataNode or machine, as in dn-2 or /mnt/disk2",
+  });
   readonly giveUp = Option.Boolean("--give-up", {
     description: "permanently delete the record of PATH if no DataNode has an intact copy; all replicas must answer",
   });

@@ -33,7 +33,7 @@ export class ScrubCommand extends ClientCommand {
     ],
   });
 
-  readonly node = Option.String("--node", { description: "ID scrub only this DataNode, as in dn-2" });
+  readonly node = Option.String("--node", { description: "NODE scrub only this DataNode or machine, as in dn-2 or /mnt/disk2" });
   readonly untilDone = Option.Boolean("--until-done", false, {
     description: "wait until the scrub has finished, and show what was found",
   });

@@ -70,7 +70,7 @@ class StorageShowCommand extends ClientCommand {
       `${formatScheme(scheme)}${isShort ? condition : ""}`,
       ...(scheme.k === 0 ? [] : formatDropTime(scheme)),
       ...(scheme.directShards ? [DIRECT_SHARDS] : []),
-      ...formatStorageStatus(status.storage),
+      ...formatStorageStatus(status),
       ...formatWaitingCopies(scheme, status.storage),
       ...formatLayout(layout, { code: map.storage, offersDirectShards }),
       ...(fitting && (layout === undefined || sharesDisks)

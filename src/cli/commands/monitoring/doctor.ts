@@ -4,7 +4,6 @@ import { codeOf, Exit } from "../../../core/base/errors.ts";
 import { fitProse } from "../../../core/base/terminal.ts";
 import { oneLine } from "../../../core/base/text.ts";
 import { formatCount, formatFiles, formatMany, parseCount } from "../../../core/base/units.ts";
-import { addressLegend } from "../../../core/cluster/membership/node-names.ts";
 import { backupAge } from "../../../core/doctor/backup.ts";
 import { byCause } from "../../../core/doctor/causes.ts";
 import { diagnose, isHealthy } from "../../../core/doctor/diagnose.ts";
@@ -146,14 +145,12 @@ function formatDiagnosis(
   const verdict = wrong === 0 ? "healthy" : formatMany(wrong, "problem");
   const looked = files === undefined ? "no files were compared" : `the replicas of ${formatFiles(files.checked)} were compared`;
   const details = findings.flatMap((finding) => ["", ...findingLines(finding)]);
-  const legend = addressLegend(details.join("\n"), map);
   const lines = [
     observedHeadline(observations).sentence,
     `cluster ${map.clusterId}: ${verdict}; ${looked}`,
     ...formatSuperNodes(status ?? {}),
     ...(observations.mirrors ?? []).map(formatMirrorLine),
     ...details,
-    ...(legend === undefined ? [] : ["", legend]),
     "",
     table(rows, SERVER_COLUMNS),
     ...hostLines(hosts),

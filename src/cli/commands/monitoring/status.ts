@@ -2,20 +2,27 @@ import { Command, Option } from "clipanion";
 import { Exit } from "../../../core/base/errors.ts";
 import { oneLine } from "../../../core/base/text.ts";
 import { formatFiles, formatSize } from "../../../core/base/units.ts";
+import { asReported } from "../../../core/cluster/health/health.ts";
 import type { MirrorStatus } from "../../../core/cluster/health/mirror-status.ts";
 import { storeLevelOf } from "../../../core/cluster/levels/store-level.ts";
+import { upIn } from "../../../core/cluster/map/up-nodes.ts";
 import { formatTrashReach } from "../../../core/cluster/retention/retention.ts";
 import { diskFindings } from "../../../core/doctor/disks.ts";
-import { statusHeadline } from "../../../core/doctor/headline.ts";
+import { awayIn } from "../../../core/doctor/exposure.ts";
+import { machinesDown, statusHeadline } from "../../../core/doctor/headline.ts";
+import { formatAlarms } from "../../../core/views/alarms.ts";
 import {
   clusterNews,
+  diskColumns,
   formatAdaptive,
   formatBadCopies,
   formatGarbage,
+  formatOutlook,
   formatQuorumMeaning,
   formatQuorumStatus,
   formatRebalance,
   formatUnconfirmed,
+  type NodeRow,
   nodeColumns,
   nodeRow,
   quorumRow,
@@ -56,8 +63,8 @@ export class StatusCommand extends ClientCommand {
       are missing or damaged, a disk is full, or no SuperNode leads. unavailable: some files cannot be read or written. The exit
       code is 0 in all three states, so scripts should use --json or \`qdfs doctor\`.
 
-      On a terminal, the command shows a summary. -v adds the details, and explains them on stderr. Output that goes to a pipe or
-      a file always has the details.
+      The first line is the verdict. The table has the machine and the path of each disk, if your token covers all files. -v adds
+      the details, and explains them on stderr. --json always has them.
 
       The store level is the version of the stored format. Servers of another level are refused, and are named in the alarms.
       With several SuperNodes, the output names the leader, and says how many more of them may fail before the cluster can no longer be reconfigured.
@@ -84,8 +91,7 @@ export class StatusCommand extends ClientCommand {
   protected override readonly reportsOutage = true;
 
   override async run(output: Output): Promise<Exit> {
-    // Scripts read the full layout, so only a terminal gets the brief one.
-    const isBrief = process.stdout.isTTY === true && !this.verbose && !output.options.json;
+    const isBrief = !this.verbose;
     const layout = { isBrief, withWorkers: this.workers };
     return await this.withClient(async (client) => {
       const read = async () => {
@@ -94,11 +100,10 @@ export class StatusCommand extends ClientCommand {
         const mirrors = await mirrorsIfAny(client, status);
         const disks = diskFindings({ map, diskProblems: await askForDiskProblems(map) });
         const alarms = [...disks.map(({ what }) => what), ...status.alarms];
-        const remarks = output.options.json ? {} : formatUnconfirmed(status.nodes.map(nodeRow));
+        const remarks = output.options.json || isBrief ? {} : formatUnconfirmed(status.nodes.map(nodeRow));
         return { rows: [rowOf(map, { ...status, alarms }, layout, mirrors)], remarks };
       };
       await show(output, { read }, this.watch);
-      if (isBrief && !this.watch) output.text("\n`qdfs status -v` shows more, and explains it.");
       if (!output.options.json) output.explain(LEGEND);
       return Exit.DONE;
     });
@@ -110,36 +115,53 @@ interface Layout {
   readonly withWorkers: boolean;
 }
 
-function linesOf(
-  map: ClusterMap,
-  status: StatusReply,
-  { isBrief, withWorkers }: Layout,
-  mirrors?: readonly MirrorStatus[],
-): readonly string[] {
+/** Fits on a screen of 24 lines for twelve disks, also while a machine is down and its data is rebuilt. */
+function summaryOf(map: ClusterMap, status: StatusReply, mirrors: readonly MirrorStatus[] = []): readonly string[] {
+  const { clusterId, policy, state, files, bytes, waitingFor, rebalance, garbage } = status;
+  const place = ({ machine, directory }: NodeRow): string => `${machine} ${directory}`;
+  const nodes = status.nodes.map(nodeRow).sort((a, b) => place(a).localeCompare(place(b), "en", { numeric: true }));
+  const reported = asReported(map, status);
+  const up = upIn(reported);
+  const silent = machinesDown(reported, awayIn(reported, up), status);
+  const { sentence } = statusHeadline(map, status);
+  return [
+    sentence,
+    `cluster ${clusterId}: ${state}; ${formatFiles(files)}, ${formatSize(bytes)}`,
+    ...formatSuperNodes(status),
+    formatQuorumMeaning(status),
+    ...(sentence.includes(waitingFor) ? [] : [waitingFor]),
+    ...(rebalance === null ? [] : formatOutlook(rebalance, "rebalancing: ").slice(0, 2)),
+    // The second line, if there is one, is the worst that can be said.
+    ...formatStorageStatus(status).slice(0, 2),
+    ...(garbage?.trashReachMs ? [formatTrashReach(policy, garbage.trashReachMs)] : []),
+    ...mirrors.map(formatMirrorLine),
+    ...(nodes.length === 0 ? [] : ["", table(nodes, diskColumns(nodes))]),
+    ...formatAlarms(reported, status.alarms, silent).map((alarm) => `! ${oneLine(alarm)}`),
+  ];
+}
+
+function detailsOf(map: ClusterMap, status: StatusReply, mirrors: readonly MirrorStatus[] = []): readonly string[] {
   const { clusterId, mapVersion, policy, state, files, bytes, alarms, waitingFor, rebalance, garbage, adaptive } = status;
   const nodes = status.nodes.map(nodeRow);
   const supernodes = superNodeRows(status);
   const storeLevel = storeLevelOf(map);
-  const versions = `, map version ${mapVersion}${storeLevel === 0 ? "" : `, store level ${storeLevel}`}`;
   const { sentence } = statusHeadline(map, status);
   return [
     sentence,
-    `cluster ${clusterId}: ${state}${isBrief ? "" : versions}`,
+    `cluster ${clusterId}: ${state}, map version ${mapVersion}${storeLevel === 0 ? "" : `, store level ${storeLevel}`}`,
     ...formatSuperNodes(status),
-    isBrief ? formatQuorumMeaning(status) : formatQuorumStatus(status),
+    formatQuorumStatus(status),
     ...(adaptive === null ? [] : [formatAdaptive(policy, adaptive)]),
     `${formatFiles(files)}, ${formatSize(bytes)}`,
     ...(sentence.includes(waitingFor) ? [] : [waitingFor]),
     ...(rebalance === null ? [] : formatRebalance(rebalance)),
-    ...formatStorageStatus(status.storage),
-    ...(isBrief ? [] : formatGarbage(garbage)),
+    ...formatStorageStatus(status),
+    ...formatGarbage(garbage),
     ...(garbage?.trashReachMs ? [formatTrashReach(policy, garbage.trashReachMs)] : []),
-    ...(mirrors ?? []).map(formatMirrorLine),
-    ...(nodes.length === 0 ? [] : ["", table(nodes, nodeColumns(nodes, isBrief))]),
-    // A damaged copy that is not repaired yet is also an alarm.
-    ...(isBrief ? [] : formatBadCopies(nodes)),
+    ...mirrors.map(formatMirrorLine),
+    ...(nodes.length === 0 ? [] : ["", table(nodes, nodeColumns(nodes))]),
+    ...formatBadCopies(nodes),
     ...(supernodes.length < 2 ? [] : ["", table(supernodes, SUPERNODE_COLUMNS)]),
-    ...(withWorkers ? ["", ...formatWorkers(status)] : []),
     ...(alarms.length === 0 ? [] : ["", ...alarms.map((alarm) => `! ${oneLine(alarm)}`)]),
   ];
 }
@@ -171,10 +193,11 @@ function rowOf(map: ClusterMap, status: StatusReply, layout: Layout, mirrors?: r
     mirrors: mirrors?.map(mirrorRow) ?? null,
     ...(layout.withWorkers && { workers: workerRows(status) }),
   };
+  const lines = (layout.isBrief ? summaryOf : detailsOf)(map, status, mirrors);
   return {
     key: clusterId,
     json: fields,
-    words: linesOf(map, status, layout, mirrors).join("\n"),
+    words: [...lines, ...(layout.withWorkers ? ["", ...formatWorkers(status)] : [])].join("\n"),
     news: [clusterNews(status), superNodeNews(status)],
   };
 }

@@ -28,8 +28,9 @@ const VALUES = [
   },
   {
     name: "NODE",
-    text: `a DataNode, also after --node: its name, as in dn-2, or its address as \`qdfs nodes\` shows it. The port alone is enough
-      if only one DataNode has it, except for \`qdfs replace\` and \`qdfs token revoke\`.`,
+    text: `a DataNode, also after --node: its name, as in dn-2; its disk, as in /mnt/disk2, or node2:/mnt/disk2 if several
+      machines have that path; its machine, if that has no other disk; or its address as \`qdfs nodes\` shows it. The port alone
+      is enough if only one DataNode has it, except for \`qdfs token revoke\`.`,
   },
   {
     name: "PATH[@V]",

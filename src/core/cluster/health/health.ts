@@ -40,13 +40,18 @@ export function asReported(map: ClusterMap, status: Pick<StatusReply, "nodes" | 
     const { state, full } = reported.get(node.number) ?? node;
     return { ...node, full, state: alarmAbout(status, node.number, "unreachable", "elsewhere") ? NodeState.DOWN : state };
   });
-  const directories = status.nodes.map(({ node, directory = "" }) => ({ node: node.number, path: directory }));
   return {
     ...map,
     nodes,
-    directories,
+    ...directoriesIn(status),
     health: new Map(status.nodes.flatMap(({ node, health }) => (health ? [[node.number, health]] : []))),
   };
+}
+
+/** The paths of the disks in a status. It shows them to more callers than a map does. */
+export function directoriesIn({ nodes }: Pick<StatusReply, "nodes">): Pick<ClusterMap, "directories"> {
+  const directories = nodes.flatMap(({ node, directory }) => (directory ? [{ node: node.number, path: directory }] : []));
+  return directories.length === 0 ? {} : { directories };
 }
 
 /**

@@ -1,36 +1,84 @@
-/** Translates between the names of DataNodes, which messages use, and their addresses, which people know. Pure. */
+/** Translates between the names of DataNodes, which messages use, and their disks, machines and addresses.  Pure. */
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, parseNodeName } from "../../base/ids.ts";
 import { andList } from "../../base/text.ts";
 import { isAddress, parseAddress } from "../../base/units.ts";
 import type { ClusterMap, Node } from "../../wire/generated/messages.ts";
 import { NO_ADDRESS } from "../map/map.ts";
+import { machineOf, nodesOn } from "./machines.ts";
+import { formatPlace, machineName, nodeLabelIn, placeOf } from "./places.ts";
 import { lastAddressOf } from "./replacement.ts";
 
 /** A message gives the addresses of at most this many DataNodes. */
 const SHOWN_MAX = 12;
 
-/** Finds a DataNode in a map. @throws QdfsError NOT_FOUND: none has the address; BAD_USAGE: several have it */
+/** `[MACHINE:]/PATH`. An IPv6 address is in brackets. */
+const DISK = /^(?:\[([^\]]+)\]:|([^/:]+):)?(\/(?!\/).*)$/s;
+const MACHINE = /^(?!(?:dn-)?\d*$)(?:[\w.-]+|[\da-f]*:[\da-f]*:[\da-f:]*)$/i;
+
+/** Finds a DataNode in a map. @throws QdfsError NOT_FOUND: there is none at that place; BAD_USAGE: there are several */
 export type NodeSelector = (map: ClusterMap) => NodeNumber;
 
+/** Like parseNodesSelector, for a command that takes one DataNode. */
+export function parseNodeSelector(text: string): NodeSelector {
+  const select = parseNodesSelector(text);
+  return (map) => onlyOne(map, select(map), text);
+}
+
 /**
- * Parses `dn-2`, `2`, `HOST:PORT` or `PORT`. A name need not be in the map. A number is a port only if no DataNode ever had it.
+ * Parses every way to name DataNodes: `dn-2`, `2`, `/mnt/disk2`, `nas:/mnt/disk2`, `nas`, `HOST:PORT` and `PORT`. A name need not
+ * be in the map. A number is a port only if no DataNode ever had it. The selector returns at least one, or throws NOT_FOUND.
  * @throws QdfsError BAD_USAGE
  */
-export function parseNodeSelector(text: string): NodeSelector {
+export function parseNodesSelector(text: string): (map: ClusterMap) => readonly NodeNumber[] {
+  const numbers = (nodes: readonly Node[]): readonly NodeNumber[] => nodes.map(({ number }) => number);
   const number = parseNodeName(text);
   if (number !== undefined)
     return (map) => {
       const atPort = number < map.nextNode ? [] : map.nodes.filter((node) => lastAddressOf(node).endsWith(`:${text}`));
-      return atPort.length === 0 ? number : onlyOne(map, atPort, `port ${text}`);
+      return atPort.length === 0 ? [number] : numbers(atPort);
     };
   const address = text.replace(/^(?:https?|grpc):\/\/([^/]*)\/?$/i, "$1");
-  if (!isAddress(address))
+  const [, inBrackets, machine = inBrackets, path] = DISK.exec(text) ?? [];
+  if (path === undefined && !isAddress(address) && !MACHINE.test(text))
     throw new QdfsError(
       "BAD_USAGE",
-      `${JSON.stringify(text)} is neither the name nor the address of a DataNode, such as dn-2 or 127.0.0.1:5001`,
+      `${JSON.stringify(text)} names no DataNode. Write dn-2, /mnt/disk2, MACHINE:/mnt/disk2 or HOST:PORT`,
     );
-  return (map) => onlyOne(map, nodesAt(map, address), address);
+  return (map) => {
+    const found =
+      path !== undefined ? nodesIn(map, machine, path) : isAddress(address) ? nodesAt(map, address) : nodesOf(map, text);
+    if (found.length > 0) return numbers(found);
+    const hint =
+      map.nodes.length === 0 ? "no DataNode has joined yet" : "`qdfs status` lists the DataNodes with their machines and disks";
+    if (namesMachine(text))
+      throw new QdfsError("BAD_USAGE", `${JSON.stringify(text)} is neither a DataNode nor a machine of the cluster`, { hint });
+    throw new QdfsError("NOT_FOUND", `the cluster has no DataNode at ${address}`, { hint });
+  };
+}
+
+export function namesMachine(text: string): boolean {
+  return MACHINE.test(text);
+}
+
+export function namesDisk(text: string): boolean {
+  return DISK.test(text);
+}
+
+function nodesOf(map: ClusterMap, machine: string): readonly Node[] {
+  const listed = nodesOn(map, machine);
+  return map.nodes.filter((node) => listed.includes(node) || machineName(node).toLowerCase() === machine.toLowerCase());
+}
+
+/** The DataNodes with this directory. Without any, those below it, because a mount point stands for the directories on it. */
+function nodesIn(map: ClusterMap, machine: string | undefined, path: string): readonly Node[] {
+  const wanted = `${path}/`.replaceAll(/\/+/g, "/");
+  const places = (machine === undefined ? map.nodes : nodesOf(map, machine)).map((node) => placeOf(map, node));
+  const known = places.filter(({ directory }) => directory);
+  // `qdfs server` prints the subdirectory in which it keeps the DataNode.
+  const exact = known.filter(({ directory }) => ["", "dn1/", ".qdfs/dn1/"].some((inner) => wanted === `${directory}/${inner}`));
+  const below = known.filter(({ directory }) => wanted !== "/" && directory?.startsWith(wanted));
+  return (exact.length > 0 ? exact : below).map(({ node }) => node);
 }
 
 /** The DataNodes with this gRPC or HTTP address. Host names other than localhost are not resolved. */
@@ -41,29 +89,37 @@ export function nodesAt({ nodes }: ClusterMap, address: string): readonly Node[]
 }
 
 /**
- * A line with the addresses of the DataNodes that a message names, or undefined if there is nothing to add. The message itself
+ * A line with the addresses and disks of the DataNodes that a message names, or undefined if there is nothing to add. The message itself
  * is not rewritten, because it may contain file names and commands.
  */
-export function addressLegend(message: string, { nodes }: ClusterMap): string | undefined {
+export function addressLegend(message: string, map: ClusterMap): string | undefined {
   const words = new Set(message.match(/[\w/-]+/g));
-  const named = nodes.filter((node) => words.has(nodeName(node.number)) && lastAddressOf(node) !== NO_ADDRESS);
-  const isExplained = (node: Node): boolean => message.includes(`${nodeName(node.number)} at ${lastAddressOf(node)}`);
-  return named.every(isExplained) ? undefined : formatAddresses(named);
+  const named = map.nodes.filter((node) => words.has(nodeName(node.number)) && lastAddressOf(node) !== NO_ADDRESS);
+  const isExplained = (node: Node): boolean =>
+    message.includes(`${nodeName(node.number)} at ${lastAddressOf(node)}`) || message.includes(nodeLabelIn(map, node.number));
+  return named.every(isExplained) ? undefined : formatAddresses(map, named);
 }
 
-function onlyOne(map: ClusterMap, found: readonly Node[], place: string): NodeNumber {
-  const [first, second] = found;
-  if (first === undefined)
-    throw new QdfsError("NOT_FOUND", `the cluster has no DataNode at ${place}`, {
-      hint: formatAddresses(map.nodes.filter((node) => lastAddressOf(node) !== NO_ADDRESS)) || "no DataNode has joined yet",
-    });
-  if (second === undefined) return first.number;
-  const names = andList(found.map(({ number }) => nodeName(number)));
-  throw new QdfsError("BAD_USAGE", `${place} belongs to ${names}: give the name of the one that you mean`);
+/** @throws QdfsError BAD_USAGE */
+export function onlyOne(map: ClusterMap, found: readonly NodeNumber[], text: string): NodeNumber {
+  const [first = 0, second] = found;
+  if (second === undefined) return first;
+  // The message has no paths, because a server may make it for a caller who must not see them.
+  const machines = new Set(map.nodes.filter(({ number }) => found.includes(number)).map(machineName));
+  const what =
+    namesDisk(text) && machines.size > 1
+      ? `its machine, too, as in ${[...machines][0]}:${text}`
+      : "the name of the one that you mean";
+  const place = parseNodeName(text) === undefined ? text : `port ${text}`;
+  throw new QdfsError("BAD_USAGE", `${place} belongs to ${andList(found.map(nodeName))}: give ${what}`);
 }
 
-function formatAddresses(nodes: readonly Node[]): string {
-  const shown = nodes.slice(0, SHOWN_MAX).map((node) => `${nodeName(node.number)} is ${lastAddressOf(node)}`);
+function formatAddresses(map: ClusterMap, nodes: readonly Node[]): string {
+  const shown = nodes.slice(0, SHOWN_MAX).map((node) => {
+    const place = placeOf(map, node);
+    const disk = machineName(node) === machineOf(node) ? place.directory : formatPlace(place);
+    return `${nodeName(node.number)} is ${lastAddressOf(node)}${place.directory ? ` (${disk})` : ""}`;
+  });
   return `${shown.join(", ")}${nodes.length > SHOWN_MAX ? "; `qdfs nodes` lists the others" : ""}`;
 }
 

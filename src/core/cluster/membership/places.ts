@@ -1,9 +1,11 @@
 /** Where a DataNode is, as its owner knows it: a machine and the path of a disk. Every view gets these names from here. Pure. */
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
+import { andList } from "../../base/text.ts";
 import { type ClusterMap, type Node, NodeState } from "../../wire/generated/messages.ts";
 import { isLocalOnly } from "../map/hosts.ts";
 import { NO_ADDRESS } from "../map/map.ts";
-import { machineOf } from "./machines.ts";
+import { deadOf } from "../map/standing.ts";
+import { machineOf, superNodesOn } from "./machines.ts";
 import { isGivenUp, lastAddressOf } from "./replacement.ts";
 
 /** A NodeStatus is one. `directory` is empty if it is unknown, or if the caller may not see it. */
@@ -52,4 +54,60 @@ export function nodeLabel(place: Place): string {
 export function nodeLabelIn(map: PlacesMap, number: NodeNumber): string {
   const node = map.nodes.find((one) => one.number === number);
   return node === undefined ? nodeName(number) : nodeLabel(placeOf(map, node));
+}
+
+/** For a sentence, which names a place only if its path is known: the machine alone says little beside a number. */
+export function nodeInSentence(map: PlacesMap, number: NodeNumber): string {
+  const node = map.nodes.find((one) => one.number === number);
+  return node && placeOf(map, node).directory ? nodeLabelIn(map, number) : nodeName(number);
+}
+
+export interface SilentMachine {
+  readonly name: string;
+  readonly nodes: readonly NodeNumber[];
+  readonly superNodes: readonly number[];
+}
+
+/**
+ * The machines with several servers, of which none answers. A cluster's only machine is never one of them, because somebody there
+ * has answered.
+ */
+export function silentMachines(
+  map: ClusterMap,
+  isNodeSilent: (number: NodeNumber) => boolean,
+  isSuperNodeSilent: (number: number) => boolean,
+): readonly SilentMachine[] {
+  const dead = deadOf(map);
+  const machines = Map.groupBy(
+    map.nodes.filter(({ number }) => !dead.has(number)),
+    machineName,
+  );
+  return [...(machines.size > 1 ? machines : [])].flatMap(([name, own]) => {
+    const nodes = own.map(({ number }) => number);
+    // Machines that were named with --host-id may share a host, and then nobody knows which of them has its SuperNodes.
+    const hosts = [...new Set(own.map(machineOf))].filter((host) =>
+      map.nodes.every((node) => machineOf(node) !== host || machineName(node) === name),
+    );
+    const superNodes = hosts.flatMap((host) => superNodesOn(map, host)).map(({ number }) => number);
+    const isSilent = nodes.every(isNodeSilent) && superNodes.every(isSuperNodeSilent);
+    return name !== "" && isSilent && nodes.length + superNodes.length > 1 ? [{ name, nodes, superNodes }] : [];
+  });
+}
+
+/** A sentence gives the places of at most this many DataNodes. */
+const PLACES_MAX = 3;
+
+/** The subject and the verb of a sentence about these DataNodes, with `verbs` for one and for several. */
+export function formatNodes(
+  map: PlacesMap,
+  numbers: readonly NodeNumber[],
+  verbs: readonly [string, string],
+  machines: readonly SilentMachine[] = [],
+): string {
+  const others = numbers.filter((number) => !machines.some(({ nodes }) => nodes.includes(number))).sort((a, b) => a - b);
+  const subjects = [
+    ...machines.map(({ name }) => `the machine ${name}`),
+    ...others.map((number) => (others.length > PLACES_MAX ? nodeName(number) : nodeInSentence(map, number))),
+  ];
+  return `${andList(subjects)} ${verbs[subjects.length === 1 ? 0 : 1]}`;
 }

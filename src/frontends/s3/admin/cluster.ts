@@ -4,6 +4,7 @@ import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts"
 import { codeOf, messageOf } from "../../../core/base/errors.ts";
 import { nodeName } from "../../../core/base/ids.ts";
 import { arnOf } from "../../../core/bucket-settings/notification-rules.ts";
+import { machineName, nodeLabel } from "../../../core/cluster/membership/places.ts";
 import { NodeState, type NodeStatus } from "../../../core/wire/generated/messages.ts";
 import { asS3Error, refused, S3Error } from "../../s3-protocol/s3-error.ts";
 import { type AdminCall, bodyOf, parameter, type Routes, timeOf } from "./admin-call.ts";
@@ -35,7 +36,7 @@ async function getQuota(call: AdminCall): Promise<object> {
   return { quota: size, size, rate: 0, requests: 0, quotatype: quotaBytes === undefined ? undefined : "hard" };
 }
 
-/** Each DataNode appears as a server with one drive. A figure that is not available comes with an error instead. */
+/** Each machine appears as a server, and its DataNodes as drives. A figure that is not available comes with an error instead. */
 async function info(call: AdminCall): Promise<object> {
   const { client, buckets } = call.cluster();
   const failed = (error: unknown): { readonly error: string } => {
@@ -50,8 +51,10 @@ async function info(call: AdminCall): Promise<object> {
   ]).catch((error: unknown) => {
     throw codeOf(error) === "CLUSTER_UNREACHABLE" ? new AdminError("ClusterUnreachable", messageOf(error)) : error;
   });
-  const network = Object.fromEntries(status.nodes.map((each) => [each.node.grpc, stateOf(each)]));
-  const onlineDisks = status.nodes.filter((each) => stateOf(each) === "online").length;
+  const machines = [...Map.groupBy(status.nodes, ({ node }) => machineName(node) || nodeName(node.number))];
+  const network = Object.fromEntries(machines.map(([name, disks]) => [name, disks.some(isOnline) ? "online" : "offline"]));
+  const onlineDisks = status.nodes.filter(isOnline).length;
+  const standardSCParity = status.storage?.k ? status.storage.m : status.policy.n - 1;
   const { files = 0, sizeBytes = 0, incomplete } = "error" in usage ? { incomplete: usage.error } : usage;
   return {
     mode: status.state === "unavailable" ? "offline" : "online",
@@ -62,12 +65,16 @@ async function info(call: AdminCall): Promise<object> {
     usage: { size: sizeBytes, error: incomplete || undefined },
     versions: NOT_COUNTED,
     deletemarkers: NOT_COUNTED,
-    backend: { backendType: "qdfs", onlineDisks, offlineDisks: status.nodes.length - onlineDisks },
-    servers: status.nodes.map((each, index) => {
-      const startedSec = /^process_start_time_seconds (\S+)$/m.exec(metrics.get(nodeName(each.node.number)) ?? "")?.[1];
-      const uptime = startedSec === undefined ? undefined : Math.max(1, Math.round(call.nowMs / 1_000 - Number(startedSec)));
-      const version = `qdfs ${each.version}`.trim();
-      return { state: stateOf(each), endpoint: each.node.grpc, uptime, version, network, drives: [driveOf(each, index)] };
+    // mc shows drives only for this type.
+    backend: { backendType: "Erasure", onlineDisks, offlineDisks: status.nodes.length - onlineDisks, standardSCParity },
+    servers: machines.map(([endpoint, disks]) => {
+      const starts = disks.flatMap(
+        ({ node }) => /^process_start_time_seconds (\S+)$/m.exec(metrics.get(nodeName(node.number)) ?? "")?.[1] ?? [],
+      );
+      const uptime =
+        starts.length === 0 ? undefined : Math.max(1, Math.round(call.nowMs / 1_000 - Math.min(...starts.map(Number))));
+      const version = `qdfs ${disks.find(isOnline)?.version ?? ""}`.trim();
+      return { state: network[endpoint], endpoint, uptime, version, network, drives: disks.map(driveOf) };
     }),
   };
 }
@@ -89,16 +96,17 @@ async function dataUsage(call: AdminCall): Promise<object> {
   };
 }
 
-function stateOf({ node }: NodeStatus): "online" | "offline" {
-  return node.state === NodeState.UP ? "online" : "offline";
+function isOnline({ node }: NodeStatus): boolean {
+  return node.state === NodeState.UP;
 }
 
 function driveOf(status: NodeStatus, index: number): object {
   const { node, capacityBytes, usedBytes, freeBytes } = status;
   return {
-    endpoint: nodeName(node.number),
+    endpoint: nodeLabel(status),
+    path: status.directory,
     uuid: node.diskId,
-    state: stateOf(status) === "online" ? "ok" : "offline",
+    state: isOnline(status) ? "ok" : "offline",
     totalspace: capacityBytes,
     usedspace: usedBytes,
     availspace: freeBytes,

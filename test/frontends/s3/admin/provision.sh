@@ -29,6 +29,8 @@ mc admin accesskey disable store backup
 refused mc cat backup/photos/a/one
 
 mc admin info store | grep 'Used, 1 Bucket, 2 Objects'
+mc admin info store | grep -E 'Drives: ([1-9])/\1 OK'
+mc admin info store --json | grep '"endpoint":"dn-1 '
 mc stat store/photos | grep 'Objects count: 2'
 mc quota set store/photos --size 1KiB
 if head -c 2000 /dev/zero | mc pipe anna/photos/large; then exit 1; fi

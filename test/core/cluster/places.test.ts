@@ -1,0 +1,85 @@
+/** The names of disks and machines, as owners read and type them. */
+import { expect, test } from "bun:test";
+import { formatAuthor } from "../../../src/core/cluster/accounts.ts";
+import { parseNodeSelector, parseNodesSelector } from "../../../src/core/cluster/membership/node-names.ts";
+import { machineName, nodeLabelIn } from "../../../src/core/cluster/membership/places.ts";
+import { diagnose } from "../../../src/core/doctor/diagnose.ts";
+import { observedHeadline } from "../../../src/core/doctor/headline.ts";
+import { formatNodeState, nodeRow } from "../../../src/core/views/cluster.ts";
+import { formatStorageStatus } from "../../../src/core/views/storage.ts";
+import { type ClusterMap, Standing } from "../../../src/core/wire/generated/messages.ts";
+import { mapOf, observationsOf, observedMembers } from "../doctor/fakes.ts";
+
+const HOSTS = ["a", "a", "b", "b", "c", "c"];
+const PATHS = ["/mnt/d1", "/mnt/d2", "/mnt/d1", "/mnt/big/qdfs", "/mnt/d1", "/mnt/d10"];
+
+function placed(map: ClusterMap, paths = PATHS): ClusterMap {
+  const nodes = map.nodes.map((node) => ({ ...node, grpc: `${node.hostId}:710${node.number}` }));
+  return { ...map, nodes, directories: paths.map((path, index) => ({ node: index + 1, path })) };
+}
+const MAP = placed(mapOf({ nodes: 6, hosts: HOSTS }));
+
+test.each([
+  ["/mnt/d2", 2],
+  ["/mnt//d2/", 2],
+  ["/mnt/d2/dn1", 2],
+  ["b:/mnt/d1", 3],
+  ["C:/mnt/d1", 5],
+  ["/mnt/big", 4],
+])("%s selects dn-%d", (text, number) => {
+  expect(parseNodeSelector(text)(MAP)).toBe(number);
+});
+
+test("a place with several DataNodes, or with none, selects no single one", () => {
+  expect(() => parseNodeSelector("/mnt/d1")(MAP)).toThrow("dn-1, dn-3 and dn-5: give its machine, too, as in a:/mnt/d1");
+  expect(() => parseNodeSelector("b")(MAP)).toThrow("b belongs to dn-3 and dn-4");
+  expect(parseNodesSelector("b")(MAP)).toEqual([3, 4]);
+  for (const text of ["/", "/mnt/d", "b:/mnt/d2", "x:/mnt/d2", "/mnt/d2/other"])
+    expect(() => parseNodeSelector(text)(MAP)).toThrow(`no DataNode at ${text}`);
+});
+
+test("a missing disk keeps its path until another disk runs there", () => {
+  const down = mapOf({ nodes: 6, hosts: HOSTS, dead: [2] });
+  expect(nodeLabelIn(placed(down), 2)).toBe("dn-2 (a:/mnt/d2)");
+  const swapped = placed(down, PATHS.with(0, "/mnt/d2"));
+  expect(nodeLabelIn(swapped, 2)).toBe("dn-2 (a)");
+  expect(parseNodeSelector("/mnt/d2")(swapped)).toBe(1);
+});
+
+test("a machine that nobody has named is called by its address, or on loopback by its host name", () => {
+  const nameAt = (grpc: string) => machineName({ ...MAP.nodes[0], hostId: "nas-0123456789ab", grpc });
+  expect(["10.0.0.5:7101", "127.0.0.1:7101"].map(nameAt)).toEqual(["10.0.0.5", "nas"]);
+});
+
+test("a machine is one finding only while none of its servers answers", () => {
+  const seen = (dead: number[], away: number[]) => {
+    const observed = observedMembers({ nodes: 6, hosts: HOSTS, at: ["a", "b", "c"], dead, away, n: 5, w: 3, r: 3 });
+    const observations = { ...observed, map: placed(observed.map) };
+    const kinds = diagnose(observations).flatMap(({ kind }) => (kind.endsWith("-down") ? kind : []));
+    return [kinds, observedHeadline(observations).sentence.replace(/.* but /, "")];
+  };
+  expect(seen([5, 6], [3])).toEqual([["machine-down"], "the machine c does not answer."]);
+  expect(seen([5, 6], [])).toEqual([["node-down", "node-down"], "dn-5 (c:/mnt/d1) and dn-6 (c:/mnt/d10) do not answer."]);
+  expect(seen([6], [3])).toEqual([["standby-down", "node-down"], "dn-6 (c:/mnt/d10) does not answer."]);
+});
+
+test("the state of a DataNode says that it is full, or that its drain has finished", () => {
+  const [status] = observationsOf({ full: [1] }).status.nodes;
+  expect(formatNodeState(nodeRow(status))).toBe("up, full");
+  const node = { ...status.node, full: false, standing: Standing.DRAINING };
+  const states = [{ partitions: 1 }, { partitions: 0, mayHoldShards: true }, { partitions: 0 }];
+  expect(states.map((left) => formatNodeState(nodeRow({ ...status, node, ...left })))).toEqual([
+    "draining",
+    "draining",
+    "drained",
+  ]);
+});
+
+test("without a leader, the space in shards is unknown, and not zero", () => {
+  const { status } = observedMembers({ leader: 0, status: { storage: { k: 2, m: 2, shardBytes: 0, copyBytes: 0 } } });
+  expect(formatStorageStatus(status)).toEqual([expect.stringMatching(/^storage 2\+2: .* unknown/)]);
+});
+
+test("people read the root key's account as the root key", () => {
+  expect(["s3-of-up", "root"].map(formatAuthor)).toEqual(["root key", "root"]);
+});

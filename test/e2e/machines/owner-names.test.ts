@@ -1,0 +1,53 @@
+/** The owner of three machines with four disks each reads and types disks and machines. */
+import { expect, test } from "bun:test";
+import { until } from "../../support/harness.ts";
+import { untilSettled } from "../machine-objects.ts";
+import { TestNetwork, WITH_MACHINES } from "../machines.ts";
+
+const SCREEN_LINES = 24;
+
+test.if(WITH_MACHINES)("status and doctor name disks and a dead machine, and commands take their names", async () => {
+  await using network = await TestNetwork.create(3);
+  const [node1, , node3] = network.machines;
+  const disk = `${network.mount}/data2`;
+  await network.startAll(network.list(3, 4));
+  await untilSettled(node1, 12);
+  await node1.ok(["put", "-", "/docs/large"], { stdin: Buffer.alloc(4 << 20, "x") });
+  const { id } = (await node1.rows(["nodes"])).find(({ machine, directory }) => machine === "node3" && directory === disk);
+  const expectOneScreen = (status: string, state: string): void => {
+    if (process.env.QDFS_SHOW_OUTPUT) process.stderr.write(status);
+    expect(status.trimEnd().split("\n").length).toBeLessThanOrEqual(SCREEN_LINES);
+    expect(status).toMatch(new RegExp(`^${id} +${state} +node3 +${disk} `, "m"));
+    expect(status).not.toMatch(/\b(phi|flaps|home|partitions?|level)\b/);
+  };
+  expectOneScreen(await node1.ok(["status"]), "up");
+  expect((await node1.rows(["drain", `node3:${disk}/`, "--dry-run"]))[0].node).toBe(id);
+  expect((await node1.run(["drain", disk, "--dry-run"])).stderr).toContain("give its machine, too");
+  expect(await node1.rows(["scrub", "--node", "node2", "--show"])).toHaveLength(4);
+
+  const [{ token }] = await node1.rows(["token", "create", "--role", "reader", "--prefix", "/docs", "--name", "guest"]);
+  for (const command of ["status", "nodes", "doctor"]) {
+    const { stdout } = await node1.run([command, "--json", "--supernode", token]);
+    expect(stdout.toString()).toContain(id);
+    expect(stdout.toString()).not.toContain(network.mount);
+  }
+
+  await node3.crash();
+  const isNoticed = async () => {
+    const [{ nodes = [], supernodes = [] } = {}] = await node1.rows(["status"]).catch(() => []);
+    return (
+      [...nodes, ...supernodes].filter(({ state }) => state === "down").length === 5 && supernodes.some(({ leads }) => leads)
+    );
+  };
+  await until(isNoticed, "the leader misses all servers of node3");
+  const status = await node1.ok(["status"]);
+  expectOneScreen(status, "down");
+  expect(status).toStartWith("All files can be read and written, but the machine node3 does not answer.\n");
+  expect(status.match(/^! .*/gm)).toEqual([expect.stringMatching(/^! node3 \(dn-.* and sn-\d\): down/)]);
+  const doctor = (await node1.run(["doctor"])).stdout.toString();
+  if (process.env.QDFS_SHOW_OUTPUT) process.stderr.write(doctor);
+  expect(doctor.match(/^!.*/gm)).toEqual([expect.stringContaining("the machine node3 (dn-")]);
+  expect(doctor).toContain(`node3:${disk}`);
+  expect(doctor).toContain("> qdfs replace node3");
+  expect((await node1.rows(["replace", `node3:${disk}`, "--dry-run"]))[0].nodes).toEqual([id]);
+});
