@@ -344,7 +344,7 @@ describe.if(LONG && BROWSER !== undefined)("the file browser", () => {
   });
 
   test("a move neither creates a bucket nor gives a file and a folder the same name", async () => {
-    const names = ["file", "folder/a", "other/file/b"];
+    const names = ["file", "folder/a", "other/file/b", "other/folder/a/c", "second"];
     for (const name of names) await put(`/docs/clash/${name}`);
     await open("files/docs/clash", 1366, ROOT_KEY.accessKey);
     const isRefused = async (action: string, label: string, typed: string, message: string) => {
@@ -357,9 +357,12 @@ describe.if(LONG && BROWSER !== undefined)("the file browser", () => {
     await select("file");
     await isRefused("Move", "Destination folder", "archive", "There is no bucket called archive.");
     await isRefused("Move", "Destination folder", "/docs/clash/other", "There is already a folder called file.");
+    await isRefused("Move", "Destination folder", "s3://docs/clash/folder/a/new", "There is already a file called a.");
+    await isRefused("Rename", "New name", "second", "There is already a file called second.");
     await isRefused("Rename", "New name", "folder", "There is already a folder called folder.");
     for (const name of ["file", "folder/"]) await select(name);
     await isRefused("Rename", "New name", "file", "There is already a file called file.");
+    await isRefused("Move", "Destination folder", "/docs/clash/other", "There is already a folder called a.");
     expect(await namesBelow("/docs/clash/")).toEqual(names);
   });
 
@@ -455,7 +458,7 @@ describe.if(LONG && BROWSER !== undefined)("the file browser", () => {
     await shows("Disk space is freed later");
     await confirm("Delete permanently");
     await shows(`b${width} is permanently deleted.`);
-    await shows("The trash is empty.");
+    await shows("There are no deleted files here that you may see.");
 
     await page.goto(`${served.link}/#/trash/vault/trash`);
     await shows("Kept by versioning");
@@ -465,6 +468,6 @@ describe.if(LONG && BROWSER !== undefined)("the file browser", () => {
     await expectUsable();
     await confirm("Delete permanently");
     await shows(`c${width} is permanently deleted.`);
-    await shows("The trash is empty.");
+    await shows("There are no deleted files here that you may see.");
   });
 });

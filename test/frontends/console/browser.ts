@@ -39,6 +39,7 @@ const QUIET = ["--disable-quic", "--disable-background-networking", "--disable-c
 export interface Look {
   readonly width?: number;
   readonly colours?: "light" | "dark";
+  readonly timeZone?: string;
   /** The part of the address behind `?`. */
   readonly search?: string;
   /** The element that shows that the page has loaded. */
@@ -70,12 +71,13 @@ export class TestBrowser implements AsyncDisposable {
   async open(
     http: string,
     place = "",
-    { width = 1280, colours = "light", search = "", shows = "nav" }: Look = {},
+    { width = 1280, colours = "light", timeZone, search = "", shows = "nav" }: Look = {},
   ): Promise<Page> {
     const isHttps = http.startsWith("https:");
     const context = await this.#browser.newContext({
       viewport: { width, height: 800 },
       colorScheme: colours,
+      timezoneId: timeZone,
       ...(isHttps && { ignoreHTTPSErrors: true }),
     });
     // By default, Playwright gives each step 30 seconds, which a slow machine exceeds.

@@ -311,3 +311,59 @@ test("no stored file is sent as a page that could run scripts, and a video is se
   await put("/docs/a.mp4");
   expect((await view("a.mp4")).code).toBe("VERSION_DIFFERS");
 });
+
+/** The stored names on all pages of a listing. */
+async function allPages(call: string, query: Record<string, string>, limit: number): Promise<readonly string[]> {
+  const found: string[] = [];
+  let after = "";
+  do {
+    const { json } = await root.call(call, { ...query, after, limit: `${limit}` });
+    found.push(...json.entries.map(({ path, isDirectory }) => path.slice(query.path.length + 1) + (isDirectory ? "/" : "")));
+    after = json.next;
+  } while (after !== "");
+  return found;
+}
+
+test("a listing has both a file and a folder of one name, wherever its pages end", async () => {
+  for (const name of ["a", "b", "b/x", "c", "c/x", "d"]) await put(`/docs/twins/${name}`);
+  for (const limit of [1, 2, 3, 4, 5, 6])
+    for (const call of ["GET files", "GET names"])
+      expect(await allPages(call, { path: "/docs/twins", begin: "" }, limit)).toEqual(["a", "b", "b/", "c", "c/", "d"]);
+});
+
+test("a search by prefix finds composed and decomposed names, however it is typed", async () => {
+  const names = ["e\u0301a", "e\u0301b", "\u00e9c", "\u00e9d"];
+  for (const name of [...names, "ez"]) await put(`/docs/accents/${name}`);
+  for (const limit of [1, 2, 3, 4])
+    for (const begin of ["\u00e9", "e\u0301"])
+      expect(await allPages("GET names", { path: "/docs/accents", begin }, limit)).toEqual(names);
+});
+
+test("a listing tells a missing bucket from an empty bucket or folder", async () => {
+  await served.buckets.create("vacant", "test");
+  const lacksBucket = async (path: string) => (await root.call("GET files", { path })).json.hasNoBucket === true;
+  const paths = ["/absent", "/absent/folder", "/vacant", "/vacant/folder"];
+  expect(await Promise.all(paths.map(lacksBucket))).toEqual([true, true, false, false]);
+});
+
+test("a deletion, an upload and a restore spare a version that the user has not been shown", async () => {
+  const path = "/docs/seen";
+  for (const text of ["first", "shown", "unseen"]) await put(path, text);
+  const { upload } = (await anna.call("PUT part", { path, number: "1" }, "part")).json;
+  const changes = (current: string) => [
+    () => anna.call("PUT content", { path, current }, "uploaded"),
+    () => anna.call("POST upload", { path, current, upload, parts: "1" }),
+    () => anna.call("POST restore", { path, current, version: "2" }),
+  ];
+  for (const change of changes("2")) expect((await change()).code).toBe("VERSION_DIFFERS");
+  expect((await anna.call("POST restore", { path, current: "0", version: "2" })).code).toBe("VERSION_DIFFERS");
+  const remove = async (version: number) => failuresIn(await anna.call("POST remove-files", {}, [{ path, version }]));
+  expect(await remove(2)).toEqual([`${path} has changed since it was shown, and was left alone`]);
+  expect(await textOf(path)).toBe("unseen");
+
+  expect((await anna.call("POST restore", { path, current: "3", version: "2" })).code).toBe("OK");
+  expect((await anna.call("PUT content", { path, current: "4" }, "uploaded")).code).toBe("OK");
+  expect((await anna.call("POST upload", { path, current: "5", upload, parts: "1" })).code).toBe("OK");
+  expect(await remove(6)).toEqual([undefined]);
+  expect((await anna.call("POST restore", { path, current: "0", version: "6" })).code).toBe("OK");
+});

@@ -141,7 +141,7 @@ test("a token for a part of a bucket, which cannot read its settings, can open, 
     await visitor.call("PUT content", file, "a".repeat(2 ** 20));
     expect((await visitor.call("GET content", file)).headers.get("content-length")).toBe(`${2 ** 20}`);
     for (const route of ["/healthz", "/readyz", "/metrics"]) expect((await fetch(visitor.link + route)).status).toBe(200);
-    expect((await visitor.call("GET at-stake", file)).json).toEqual({ exists: true, isLostForGood: true });
+    expect((await visitor.call("GET at-stake", file)).json).toEqual({ version: 2, isLostForGood: true });
     expect((await visitor.call("GET keeping", { path: "/photos/part" })).json).toMatchObject({ keeps: "unknown" });
     expect((await visitor.call("POST remove", file)).json).toMatchObject({ isInTrash: true });
 

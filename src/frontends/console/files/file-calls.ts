@@ -65,7 +65,11 @@ export const FILE_CALLS: readonly (readonly [string, Call])[] = [
   ],
   [
     "POST restore",
-    perKeyCall(async (request) => shown(request, await restore(request, path(request.query), version(request.query)))),
+    perKeyCall(async (request) => {
+      const { query } = request;
+      const seen = query.has("current") ? count(query, "current") : undefined;
+      return shown(request, await restore(request, path(query), version(query), seen));
+    }),
   ],
   [
     "POST remove",
@@ -133,10 +137,10 @@ function batchCall(change: (request: UncheckedRequest, item: BatchItem) => Promi
   return perKeyCall((request) => eachItem(request, (item) => change(request, item).then(() => ({}))));
 }
 
-async function removeItem(request: UncheckedRequest, { path: file }: BatchItem): Promise<Omit<Outcome, "path">> {
+async function removeItem(request: UncheckedRequest, { path: file, version: seen }: BatchItem): Promise<Omit<Outcome, "path">> {
   const permitted = await request.permit(onObject("DeleteObject", file));
   requireNoBucket(file, "deleted");
-  const { isInTrash } = await remove(permitted, file, request.query.has("toTrash"));
+  const { isInTrash } = await remove(permitted, file, request.query.has("toTrash"), seen);
   return { isInTrash };
 }
 

@@ -40,21 +40,30 @@ export function requireNoBucket(name: string, done: string): void {
     throw new QdfsError("BAD_USAGE", `a top-level folder is a bucket, and cannot be ${done} in the file browser`);
 }
 
+/** `seen` is the version that the user was shown, and 0 stands for a deleted file. @throws QdfsError VERSION_DIFFERS */
+function requireSeen(path: string, current: FileVersion | undefined, seen: number | undefined): void {
+  if (seen !== undefined && seen !== (current?.tombstone === false ? current.version : 0))
+    throw new QdfsError("VERSION_DIFFERS", `${path} has changed since it was shown, and was left alone`, { path });
+}
+
 /**
  * Deletes a file, and reports whether it is in the trash. `toTrash` means that the user was not warned, so a permanent deletion
- * is refused. @throws QdfsError WRONG_STATE, NOT_FOUND
+ * is refused. @throws QdfsError WRONG_STATE, NOT_FOUND, VERSION_DIFFERS
  */
 export async function remove(
   request: Pick<ConsoleRequest, "client" | "buckets" | "runtime" | "by">,
   path: string,
   toTrash: boolean,
+  seen?: number,
 ): Promise<ChangeResult & RemovalResult> {
   const { client, by } = request;
   const current = await client.head(path);
-  const isLost = current !== undefined && (await isDeletionPermanent(request, path, current));
+  if (current === undefined) throw new QdfsError("NOT_FOUND", `${path} does not exist`, { path });
+  requireSeen(path, current, seen);
+  const isLost = await isDeletionPermanent(request, path, current);
   if (toTrash && isLost !== false)
     throw new QdfsError("WRONG_STATE", `${baseName(path)} was not deleted, because there is no trash here`);
-  const removed = await client.remove(path, { by });
+  const removed = await client.remove(path, { by, ifVersion: storedId(current) });
   // A DataNode that has not heard of a new setting yet keeps the content, but only for a moment.
   if (isLost) return { ...removed, isInTrash: false };
   try {
@@ -94,18 +103,20 @@ export async function move(unchecked: UncheckedRequest, from: string, to: string
 }
 
 /** Makes an old version current again. Version 0 is the last one of a deleted file. @throws QdfsError ACCESS_DENIED, NOT_FOUND */
-export async function restore(unchecked: UncheckedRequest, path: string, version: number): Promise<RestoreResult> {
+export async function restore(unchecked: UncheckedRequest, path: string, version: number, seen?: number): Promise<RestoreResult> {
   const writer = await unchecked.permit(onObject("PutObject", path));
-  const [current] = version === 0 ? await keptVersions(writer, path, { limit: 1 }) : [];
+  const [current] = version === 0 || seen !== undefined ? await keptVersions(writer, path, { limit: 1 }) : [];
   const source = version === 0 ? await lastContent(writer, path) : await writer.client.head(path, { version });
   const request = await unchecked.permit(onObject("GetObjectVersion", path, source?.version ?? Math.max(1, version)));
   if (source === undefined) throw new QdfsError("NOT_FOUND", `this version of ${path} is not kept`, { path });
-  if (current?.tombstone === false) throw new QdfsError("BAD_USAGE", `${path} is not deleted, and was left alone`, { path });
+  requireSeen(path, current, seen);
+  if (version === 0 && current?.tombstone === false)
+    throw new QdfsError("BAD_USAGE", `${path} is not deleted, and was left alone`, { path });
   await permitInherited(request, source, { path, version: source.version }, onObject("PutObject", path));
   const write = await ObjectWrite.begin(request, WRITE_RULES.consoleRestore, path);
   await write.requireRoom(source.sizeBytes);
   await requireRestorable(request, path, source);
-  // Exactly the version that was permitted is restored. A file from the trash stays if somebody has written it meanwhile.
+  // Exactly the version that was permitted is restored. The file stays if somebody has written it meanwhile.
   const restored = await request.client.restore(path, source.version, {
     by: request.by,
     ifVersion: current && storedId(current),

@@ -5,10 +5,13 @@ import type { Client } from "../../../client/client.ts";
 import type { Listing } from "../../../client/files/listing.ts";
 import type { Stat } from "../../../client/files/stat.ts";
 import type { FileVersion as StoredVersion } from "../../../client/types.ts";
-import { QdfsError } from "../../../core/base/errors.ts";
+import { codeOf, QdfsError } from "../../../core/base/errors.ts";
+import { parseNodeName } from "../../../core/base/ids.ts";
 import { ifFound } from "../../../core/base/if-found.ts";
 import { ROOT } from "../../../core/base/path.ts";
 import { markerOf, unmarked } from "../../../core/base/register-name.ts";
+import { compareUtf8 } from "../../../core/base/utf8-order.ts";
+import { nodeLabelIn } from "../../../core/cluster/membership/places.ts";
 import { LOCK, retainedUntilMs } from "../../../core/cluster/retention/locks.ts";
 import type { ListEntry, NameEntry } from "../../../core/wire/generated/messages.ts";
 import { requireComplete } from "../../buckets/buckets.ts";
@@ -17,10 +20,12 @@ import { contentTypeOf, etagOf, TAGGING, tagsOf } from "../../s3-protocol/attrib
 import { shownVersions } from "../../s3-protocol/find-version.ts";
 import { ALL_RIGHTS, type FileDetails, type FolderRights, VERSIONS_MAX } from "../models/file-model.ts";
 import type { CopiesByPath, Copy, Entry, FileVersion, Folder } from "../models/model.ts";
+import { isInBucket } from "../models/places.ts";
 import type { ConsoleRequest, UncheckedRequest } from "../requests/call.ts";
 import { mediaOf } from "../requests/content.ts";
-import { isDeletionPermanent, settingsOf } from "../requests/deletion-rules.ts";
+import { isDeletionPermanent, settingsOf, unlessDenied } from "../requests/deletion-rules.ts";
 import { isOfEarlierBucket } from "../requests/earlier-bucket.ts";
+import { asConsoleError } from "../requests/failures.ts";
 import { onHiddenVersions } from "../requests/hidden-versions.ts";
 import { type Need, onFolder, onObject, toPublish } from "../requests/needs.ts";
 import { maySeeTrash } from "./trash-listing.ts";
@@ -37,11 +42,27 @@ export interface Page {
 /** The entries of a folder. The root folder of a user consists of the buckets that the user may see. */
 export async function folder(request: UncheckedRequest, path: string, { after, limit }: Page): Promise<Folder> {
   if (path === ROOT && !request.rights.isOperator) return await bucketsAsFolder(request, "");
-  const { client } = await request.permit(onFolder("ListBucket", path));
-  const listing = client.list(path, { after, limit: limit + 1, allowIncomplete: true });
+  const permitted = await request.permit(onFolder("ListBucket", path));
+  const listing = permitted.client.list(path, { after, limit: limit + 2, allowIncomplete: true });
   const found = await Array.fromAsync(listing);
-  const entries = permittedEntries(request, listing, found.slice(0, limit)).map(shownEntry);
-  return { entries, next: found.length > limit ? (entries.at(-1)?.path ?? "") : "", incomplete: listing.incomplete };
+  const { incomplete } = listing;
+  if (found.length === 0 && incomplete === "" && (await lacksBucket(permitted, path)))
+    return { entries: [], next: "", incomplete, hasNoBucket: true };
+  // A file and a folder of one name stay on one page, because the cursor skips both.
+  const count = found[limit]?.path === found[limit - 1]?.path ? limit + 1 : limit;
+  const entries = permittedEntries(request, listing, found.slice(0, count)).map(shownEntry);
+  return { entries, next: found.length > count ? (entries.at(-1)?.path ?? "") : "", incomplete };
+}
+
+async function lacksBucket({ buckets }: ConsoleRequest, path: string): Promise<boolean> {
+  if (!isInBucket(markerOf(path))) return false;
+  try {
+    await unlessDenied(buckets.require(onFolder("ListBucket", path).bucket));
+    return false;
+  } catch (error) {
+    if (codeOf(asConsoleError(error)) !== "NOT_FOUND") throw error;
+    return true;
+  }
 }
 
 /** The listing of a path that is a file describes that file. The right to list the prefix `a/` does not cover the object `a`. */
@@ -51,11 +72,24 @@ function permittedEntries({ rights }: UncheckedRequest, listing: Listing, found:
   return listing.prefixIsFile ? [] : found.map((entry) => ({ ...entry, by: "" }));
 }
 
-/** The entries of a folder whose names begin with `begin`. The others are not read, however many there are. */
-export async function namesIn(request: UncheckedRequest, path: string, begin: string, page: Page): Promise<Folder> {
+/**
+ * The entries of a folder whose names begin with `begin`, with its accents composed or decomposed, as macOS stores them. The
+ * others are not read, however many there are.
+ */
+export async function namesIn(request: UncheckedRequest, path: string, begin: string, { after, limit }: Page): Promise<Folder> {
   if (path === ROOT && !request.rights.isOperator) return await bucketsAsFolder(request, begin);
   const { client } = await request.permit(onFolder("ListBucket", path, { begin }));
-  const { entries, more, incomplete } = await client.names(markerOf(path) + begin, { delimiter: "/", ...page });
+  const found: NameEntry[] = [];
+  let [more, incomplete] = [false, ""];
+  for (const spelling of [...new Set([begin, begin.normalize("NFC"), begin.normalize("NFD")])].sort(compareUtf8)) {
+    if (more || (spelling !== begin && !(await request.rights.allows(onFolder("ListBucket", path, { begin: spelling })))))
+      continue;
+    const page = await client.names(markerOf(path) + spelling, { delimiter: "/", after, limit });
+    found.push(...page.entries);
+    more = page.more || found.length > limit;
+    incomplete ||= page.incomplete;
+  }
+  const entries = found.slice(0, limit);
   return {
     entries: entries.map((entry) => ({ ...shownName(entry), path: unmarked(entry.name) })),
     next: more ? (entries.at(-1)?.name ?? "") : "",
@@ -177,20 +211,19 @@ export async function copies(client: Client, paths: readonly string[]): Promise<
       const stat = await ifFound(client.stat(path));
       if (stat === undefined) return [];
       const health = await client.chunkHealth(stat);
-      return [
-        [path, { copies: stat.replicas.map(shownCopy), chunkCopies: health.chunkCopies, shards: shardsIn(health) }] as const,
-      ];
+      const shown = stat.replicas.map((replica) => shownCopy(client, replica));
+      return [[path, { copies: shown, chunkCopies: health.chunkCopies, shards: shardsIn(health) }] as const];
     }),
   );
   return Object.fromEntries(found.flat());
 }
 
-function shownCopy({ node, state, version }: Stat["replicas"][number]): Copy {
+function shownCopy({ map }: Client, { node, state, version }: Stat["replicas"][number]): Copy {
   const words = {
     current: "holds the current version",
     behind: `holds version ${version}, and will catch up`,
     absent: "does not hold it yet",
     unreachable: "does not answer",
   }[state];
-  return { node, state, words };
+  return { node, label: nodeLabelIn(map, parseNodeName(node) ?? 0), state, words };
 }

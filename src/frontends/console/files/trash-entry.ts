@@ -38,7 +38,8 @@ export async function trashEntry(request: ConsoleRequest, entry: ListEntry): Pro
   const showsRules = await maySeeRules(request, path, objectLock && content);
   const byRuleMs =
     showsRules && content && deletion ? discardedAtMs(lifecycle, path, content, deletion.writtenAtMs, newerOld) : NEVER;
-  const expiresAtMs = Math.max(keptUntilMs(keep, content ?? entry, deletion ?? entry), Math.min(byAgeMs, byRuleMs));
+  const byHistoryMs = keptUntilMs(keep, content ?? entry, deletion ?? entry);
+  const expiresAtMs = Math.max(byHistoryMs, Math.min(byAgeMs, byRuleMs));
   return {
     ...shownEntry(entry),
     sizeBytes: content?.sizeBytes ?? entry.sizeBytes,
@@ -46,6 +47,7 @@ export async function trashEntry(request: ConsoleRequest, entry: ListEntry): Pro
     expiresAtMs: expiresAtMs === NEVER ? null : expiresAtMs,
     ...(!showsRules && { mayExpireEarlier: true }),
     isVersioned,
+    isInHistory: ownKeepMs(keep) !== undefined && byHistoryMs > request.client.timeMs(),
     isMoved: deletion?.contentType === MOVED_TYPE,
   };
 }

@@ -5,7 +5,7 @@
  */
 
 import type { MultipartUpload } from "../../../client/files/multipart.ts";
-import type { PutResult } from "../../../client/types.ts";
+import type { PutOptions, PutResult } from "../../../client/types.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { ifFound } from "../../../core/base/if-found.ts";
 import { parseCount } from "../../../core/base/units.ts";
@@ -15,14 +15,14 @@ import { etagOf, PARTS, partsHeader } from "../../s3-protocol/attributes.ts";
 import { multipartEtag } from "../../s3-protocol/checksums.ts";
 import type { ConsoleRequest } from "../requests/call.ts";
 
-/** Stores a file that has arrived in one piece. With `ifAbsent`, it does not replace a file. */
+/** Stores a file that has arrived in one piece. */
 export async function put(request: ConsoleRequest, path: string): Promise<PutResult> {
   const { client, query, sizeBytes, by } = request;
   const write = await ObjectWrite.begin(request, WRITE_RULES.console, path);
   const content = await contentOf(request, write);
   const lock = await write.retentionHeaders();
   const headers = () => ({ ...lock, ...content.headers() });
-  const options = { ...typeIn(query), headers, ifAbsent: query.has("ifAbsent"), by, sizeHintBytes: sizeBytes };
+  const options = { ...typeIn(query), headers, ...conditionIn(query), by, sizeHintBytes: sizeBytes };
   return await write.confirm(await client.put(path, content.body, options));
 }
 
@@ -40,7 +40,7 @@ export async function putPart(request: ConsoleRequest, path: string): Promise<ob
   return { upload: upload.id };
 }
 
-/** Makes the parts 1 … `parts` the new version of the file. With `ifAbsent`, it does not replace a file. */
+/** Makes the parts 1 … `parts` the new version of the file. */
 export async function completeUpload(request: ConsoleRequest, path: string): Promise<PutResult> {
   const { client, query, by } = request;
   const write = await ObjectWrite.begin(request, WRITE_RULES.console, path);
@@ -57,7 +57,7 @@ export async function completeUpload(request: ConsoleRequest, path: string): Pro
   const etag = multipartEtag(parts.map(({ version }) => etagOf(version)));
   const sizes = partsHeader(parts.map(({ version }) => version.sizeBytes));
   const attributes = { ...typeIn(query), headers: { ...(await write.retentionHeaders()), etag, [PARTS]: sizes } };
-  return await write.confirm(await client.uploads.complete(upload, parts, attributes, { ifAbsent: query.has("ifAbsent"), by }));
+  return await write.confirm(await client.uploads.complete(upload, parts, attributes, { ...conditionIn(query), by }));
 }
 
 /** Discards the parts of a cancelled upload. */
@@ -69,6 +69,15 @@ export async function abortUpload({ client, query }: ConsoleRequest, path: strin
 /** A request without a Content-Length has the size 0, so its body is counted against the quota as it arrives. */
 async function contentOf({ body, sizeBytes }: ConsoleRequest, write: ObjectWrite): Promise<ReturnType<ObjectWrite["withEtag"]>> {
   return write.withEtag(await write.withinQuota(body, sizeBytes || undefined));
+}
+
+/** With `ifAbsent`, an upload replaces no file. With `current`, it replaces only that version. */
+function conditionIn(query: URLSearchParams): Pick<PutOptions, "ifAbsent" | "ifVersion"> {
+  const current = query.get("current");
+  return {
+    ifAbsent: query.has("ifAbsent"),
+    ...(current !== null && { ifVersion: { version: parseCount(current, "current", 1) } }),
+  };
 }
 
 /** The content type that the browser has given the file. @throws QdfsError BAD_REQUEST */

@@ -21,6 +21,8 @@ export interface TrashEntry extends Entry {
   /** True if `expiresAtMs` ignores lifecycle rules, because the caller may not see them. */
   readonly mayExpireEarlier?: boolean;
   readonly isVersioned: boolean;
+  /** True while the bucket's history keeps the file, so that nobody can delete it permanently. */
+  readonly isInHistory: boolean;
   /** Whether this is the old name of a moved file. */
   readonly isMoved: boolean;
 }
@@ -80,7 +82,7 @@ export interface BatchItem {
   readonly path: string;
   /** For a move, the new name. */
   readonly to?: string;
-  /** For a purge, the version that the trash has listed. For a rollback, the one that its preview has listed. */
+  /** For a deletion, a purge or a rollback, the version that the user was shown. Any other one is left alone. */
   readonly version?: number;
 }
 

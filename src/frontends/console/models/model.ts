@@ -183,6 +183,8 @@ export interface Moves {
 /** What one replica holds of a file. `behind`: an older version. */
 export interface Copy {
   readonly node: string;
+  /** The node with its machine and its disk. */
+  readonly label?: string;
   readonly state: "current" | "behind" | "absent" | "unreachable";
   readonly words: string;
 }
@@ -194,6 +196,8 @@ export interface Folder {
   readonly next: string;
   /** Describes what may be missing from the listing. Empty if it is complete. */
   readonly incomplete: string;
+  /** The listing is empty because its bucket does not exist. */
+  readonly hasNoBucket?: boolean;
 }
 
 export interface Entry {
@@ -221,7 +225,8 @@ export interface FileCopies {
 
 /** The answer to `GET /api/at-stake`. */
 export interface OverwriteCheck {
-  readonly exists: boolean;
+  /** The file's current version, or 0 if it does not exist. */
+  readonly version: number;
   /** The file exists, and its content would or might be lost permanently if it were deleted or replaced. */
   readonly isLostForGood: boolean;
 }

@@ -23,7 +23,7 @@ function Page({ refusal }: { readonly refusal: SignOnFailure | undefined }) {
   // The same user gets its drafts, uploads and actions back. For another one, reloading drops all that the page holds.
   const first = useRef<Session | undefined>(undefined);
   first.current ??= answer?.session;
-  const isAnotherUser = first.current?.user !== answer?.session.user;
+  const isAnotherUser = answer !== undefined && first.current?.user !== answer.session.user;
   useEffect(() => {
     if (isAnotherUser) location.reload();
     else if (failure === undefined) resumeReads();

@@ -3,6 +3,7 @@
 import { render } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { SignInProvider } from "../models/model.ts";
+import { Confirmation } from "./common/dialog.tsx";
 import { Logo } from "./common/icons.tsx";
 import { ask, askOnce, reasonOf, useAnswer } from "./common/server.ts";
 import { failureOf, goToProvider, lastProvider, type SignOnFailure } from "./single-sign-on.ts";
@@ -28,8 +29,8 @@ export function showSignIn(app: HTMLElement, onSignedIn: () => void, refusal: Si
 
 function SignInForm({ onSignedIn, refusal }: { readonly onSignedIn: () => void; readonly refusal: SignOnFailure | undefined }) {
   const [failure, fail] = useState("");
-  const { answer: providers = [] } = useAnswer("providers", () => askOnce<readonly SignInProvider[]>("sign-in-providers"));
-  const hasProviders = providers.length > 0;
+  const { answer: providers } = useAnswer("providers", () => askOnce<readonly SignInProvider[]>("sign-in-providers"));
+  const hasProviders = providers !== undefined && providers.length > 0;
   const first = useRef<HTMLInputElement>(null);
   useLayoutEffect(() => first.current?.focus(), []);
   const signIn = (form: HTMLFormElement): void => {
@@ -121,14 +122,34 @@ function ProviderButtons({
   );
 }
 
+const SIGN_OUT_MS = 10_000;
+
+/** Only the server can delete the cookie, so the user must learn if it has not. */
 export function SignOut({ user, displayName = user }: { readonly user: string; readonly displayName?: string }) {
-  const signOut = (): void => void ask("sign-out", {}, { method: "POST" }).finally(() => location.reload());
+  const [failure, fail] = useState<string>();
+  const signOut = async (): Promise<void> => {
+    await ask("sign-out", {}, { method: "POST", signal: AbortSignal.timeout(SIGN_OUT_MS) });
+    location.reload();
+  };
   return (
-    <p class="account">
-      <span title={`Signed in as ${user}`}>{displayName}</span>
-      <button type="button" class="bare" onClick={signOut}>
-        Sign out
-      </button>
-    </p>
+    <>
+      <p class="account">
+        <span title={`Signed in as ${user}`}>{displayName}</span>
+        <button type="button" class="bare" onClick={() => signOut().catch((error: unknown) => fail(reasonOf(error)))}>
+          Sign out
+        </button>
+      </p>
+      {failure !== undefined && (
+        <Confirmation
+          title="You are still signed in"
+          action="Try again"
+          undo="If you have to leave, delete the cookies of this site in your browser."
+          onConfirm={signOut}
+          onClose={() => fail(undefined)}
+        >
+          <p>{failure} Whoever uses this browser next has your access.</p>
+        </Confirmation>
+      )}
+    </>
   );
 }

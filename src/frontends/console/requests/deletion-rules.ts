@@ -29,7 +29,7 @@ export async function settingsOf({ buckets }: Store, path: string): Promise<Buck
 }
 
 /** A token for only a part of a bucket cannot read the bucket's settings. */
-async function unlessDenied<Value>(read: Promise<Value>): Promise<Value | null> {
+export async function unlessDenied<Value>(read: Promise<Value>): Promise<Value | null> {
   try {
     return await read;
   } catch (error) {
@@ -73,7 +73,7 @@ export async function isDeletionPermanent(store: Store, path: string, current: V
 export async function checkOverwrite(store: Store, path: string): Promise<OverwriteCheck> {
   const current = await store.client.head(path);
   return {
-    exists: current !== undefined,
+    version: current?.version ?? 0,
     isLostForGood: current !== undefined && (await isDeletionPermanent(store, path, current)) !== false,
   };
 }

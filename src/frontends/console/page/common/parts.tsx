@@ -128,7 +128,7 @@ const INSIDE: Readonly<Record<Copy["state"], string>> = {
 
 /** A square for each copy: filled, half (outdated), empty (missing) or crossed (unreachable). A quorum is underlined. */
 export function Copies({ copies, need }: { readonly copies: readonly Copy[]; readonly need: number }) {
-  const words = copies.map((copy) => `${copy.node} ${copy.words}`).join("; ");
+  const words = copies.map((copy) => `${copy.label ?? copy.node} ${copy.words}`).join("; ");
   const widthOf = (count: number): number => count * (SQUARE + GAP) - GAP;
   return (
     <svg class="copies" width={widthOf(copies.length)} height={SQUARE + 5} role="img" aria-label={words}>

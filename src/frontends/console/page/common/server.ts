@@ -21,12 +21,19 @@ export class Refusal extends Error {
 class NeedsKey extends Refusal {}
 
 /** The thing does not exist, or the user may not see it. Asking again soon would not help. */
-class FinalRefusal extends Refusal {}
+export class FinalRefusal extends Refusal {}
 
 const FINAL_CODES: readonly ErrorCode[] = ["ACCESS_DENIED", "NOT_ALLOWED", "NOT_FOUND", "BAD_USAGE", "BAD_PATH", "BAD_QUORUM"];
 
-export function isFinal(error: unknown): boolean {
-  return error instanceof FinalRefusal;
+interface ErrorAnswer {
+  readonly code: ErrorCode;
+  readonly message: string;
+  readonly details?: { readonly needsKey?: boolean; readonly field?: string; readonly summary?: string };
+}
+
+export function refusalIn({ code, message, details }: ErrorAnswer): Refusal {
+  const Kind = details?.needsKey ? NeedsKey : FINAL_CODES.includes(code) ? FinalRefusal : Refusal;
+  return new Kind(message, details?.field, details?.summary);
 }
 
 export type Query = Readonly<Record<string, string | number>> | readonly (readonly [name: string, value: string])[];
@@ -64,9 +71,8 @@ export async function askOnce<Answer>(call: string, query?: Query, options: Requ
   const response = await fetch(addressOf(call, query), { ...options, headers });
   const json = await response.json();
   const { ok, answer } = response.headers.has(LATE_ANSWER_HEADER) ? json : { ok: response.ok, answer: json };
-  if (ok) return answer;
-  const Kind = answer.details?.needsKey ? NeedsKey : FINAL_CODES.includes(answer.code) ? FinalRefusal : Refusal;
-  throw new Kind(answer.message, answer.details?.field, answer.details?.summary);
+  if (!ok) throw refusalIn(answer);
+  return answer;
 }
 
 /** Makes an API call that changes something. `body` is sent as JSON. @throws as `ask` */
@@ -99,7 +105,7 @@ export interface QueryState<Answer> extends Reading<Answer> {
 
 /** What remains of a reading after a failed request. */
 export function afterFailure<Answer>({ answer, stale = answer, atMs }: Reading<Answer>, error: unknown): Reading<Answer> {
-  return { failure: reasonOf(error), stale: isFinal(error) ? undefined : stale, atMs };
+  return { failure: reasonOf(error), stale: error instanceof FinalRefusal ? undefined : stale, atMs };
 }
 
 const RETRY_MS = 5_000;
@@ -141,7 +147,8 @@ export function useAnswer<Answer>(key: string, question: () => Promise<Answer>, 
       (error: unknown) => {
         if (signal.aborted) return;
         show(error);
-        if (!(error instanceof NeedsKey)) return after(isFinal(error) ? everyMs : Math.min(everyMs ?? RETRY_MS, RETRY_MS), poll);
+        if (!(error instanceof NeedsKey))
+          return after(error instanceof FinalRefusal ? everyMs : Math.min(everyMs ?? RETRY_MS, RETRY_MS), poll);
         clearTimeout(timer);
         addEventListener("focus", again, { signal });
         void signedIn.promise.then(() => signal.aborted || again());

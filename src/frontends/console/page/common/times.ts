@@ -32,5 +32,18 @@ export function when(ms: number): string {
 
 /** `2026-12-01T09:00:00`, as a field for a date and time takes it. */
 export function localTime(ms: number): string {
-  return new Date(ms).toLocaleString("sv").replace(" ", "T");
+  return exactTime(ms).replace(" ", "T");
+}
+
+/** `2026-12-01 09:00:00` */
+export function exactTime(ms: number): string {
+  return new Date(ms).toLocaleString("sv");
+}
+
+/** Converts the times in a sentence of the server from UTC. The start of a period is rounded up, so that it is in the period. */
+export function withLocalTimes(sentence: string): string {
+  return sentence.replace(
+    /\b(from|since|to) (\d{4}-[\d-]{5}T[\d:.]{12}Z)/g,
+    (_, word: string, time: string) => `${word} ${exactTime(Date.parse(time) + (word === "to" ? 0 : 999))}`,
+  );
 }

@@ -1,10 +1,9 @@
 /** The table of a folder's entries, with sorting and selection. */
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import { markerOf } from "../../../../core/base/register-name.ts";
 import { formatSize } from "../../../../core/base/units.ts";
 import type { CopiesByPath, Entry, FileCopies } from "../../models/model.ts";
-import { isBucket } from "../../models/places.ts";
+import { isBucket, storedName } from "../../models/places.ts";
 import { Icon, iconOfFile } from "../common/icons.tsx";
 import { Copies, ExactName, worstCopies } from "../common/parts.tsx";
 import { directoryOf, nameOf, routeOf } from "../common/routes.ts";
@@ -23,11 +22,6 @@ const [COPIES_MAX, QUERY_LENGTH_MAX] = [100, 6_000];
 export interface Order {
   readonly by: "name" | "size" | "time";
   readonly isDescending: boolean;
-}
-
-/** The stored name of an entry. A file and a folder may have the same path, but the name of a folder ends with "/". */
-export function storedName({ path, isDirectory }: Entry): string {
-  return isDirectory ? markerOf(path) : path;
 }
 
 const NAMES = new Intl.Collator(undefined, { numeric: true });

@@ -1,24 +1,27 @@
 /** The dialogs that create a folder, and delete, rename or move files and folders. */
+
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { isMarker, markerOf, unmarked } from "../../../../core/base/register-name.ts";
 import { hasControls } from "../../../../core/base/text.ts";
+import { likelyMistake, typedFolder } from "../../../../core/base/typed-path.ts";
 import { DAY_MS, formatCount, formatDuration, formatMany, formatSize } from "../../../../core/base/units.ts";
 import type { DeletionRule, Outcome } from "../../models/file-model.ts";
 import type { MoveAccess } from "../../models/grant-model.ts";
 import type { Entry, Folder } from "../../models/model.ts";
-import { isBucket, isInBucket } from "../../models/places.ts";
+import { isBucket, isInBucket, storedName } from "../../models/places.ts";
 import { Confirmation, Dialog } from "../common/dialog.tsx";
 import { type Fields, Form, FormDialog, Input } from "../common/form.tsx";
 import { Icon } from "../common/icons.tsx";
+import { Loaded } from "../common/loaded.tsx";
 import { directoryOf, nameOf } from "../common/routes.ts";
-import { ask, post, Refusal, useAnswer } from "../common/server.ts";
+import { ask, FinalRefusal, post, Refusal, useAnswer } from "../common/server.ts";
 import { filesChanged } from "../common/signal.ts";
 import { changesOfMove, MoveQuestion } from "../sharing/rename-access.tsx";
-import { storedName } from "./entries.tsx";
 import { useFolderRights } from "./folder-rights.ts";
 import { formatItems, startJob } from "./jobs.tsx";
-import { FIRST_PAGE, hasMore, LISTED_MAX, type ListedEntries, loadNextPage, type Source } from "./listing.ts";
+import { FIRST_PAGE, LISTED_MAX, wholeListing } from "./listing.tsx";
+import { formatObstacle, ifListed, obstaclesTo } from "./taken-names.ts";
 
 export interface ActionProps {
   /** The folder that contains the entries. */
@@ -27,13 +30,6 @@ export interface ActionProps {
   readonly onClose: () => void;
   /** Called when the user has confirmed. */
   readonly onStart?: () => void;
-}
-
-/** Loads a whole listing, up to LISTED_MAX entries. @throws Refusal */
-export async function wholeListing<Item extends Entry>(source: Source, signal: AbortSignal): Promise<ListedEntries<Item>> {
-  let listed = await loadNextPage<Item>(source, undefined, undefined, signal);
-  while (hasMore(listed)) listed = await loadNextPage(source, listed, undefined, signal);
-  return listed;
 }
 
 /** A signal that aborts when the dialog closes. */
@@ -50,7 +46,7 @@ async function expanded(entries: readonly Entry[], signal: AbortSignal): Promise
     const below = await wholeListing({ call: "tree", query: { path } }, signal);
     all = all.concat(below.entries.filter((entry) => !isBucket(entry)));
     if (below.next !== "" || all.length > LISTED_MAX)
-      throw new Refusal(`The selection has more than ${formatCount(LISTED_MAX)} files. Select fewer, or use an S3 client.`);
+      throw new FinalRefusal(`The selection has more than ${formatCount(LISTED_MAX)} files. Select fewer, or use an S3 client.`);
   }
   return all;
 }
@@ -103,7 +99,7 @@ function undoOf(rules: readonly DeletionRule[]): string | null {
   return `You can restore it from the trash for ${trashMs % DAY_MS === 0 ? formatMany(trashMs / DAY_MS, "day") : formatDuration(trashMs)}.${sooner}`;
 }
 
-/** Deletes exactly the files that it has counted for the question. */
+/** Deletes exactly the versions that it has counted for the question. */
 function DeleteDialog({ directory, entries, onClose, onStart }: ActionProps) {
   const signal = useClosing();
   const { mayWrite, maySeeTrash } = useFolderRights(directory);
@@ -122,7 +118,7 @@ function DeleteDialog({ directory, entries, onClose, onStart }: ActionProps) {
   const aboutBuckets = hasBuckets ? " A bucket is only emptied here, and keeps its settings." : "";
   if (all.length === 0) return <Notice title={title} text={`There are no files to delete.${aboutBuckets}`} onClose={onClose} />;
   const confirm = (): void => {
-    const items = all.map(({ path }) => ({ path }));
+    const items = all.map(({ path, version }) => ({ path, version }));
     startJob({
       call: "remove-files",
       query: undo === null ? {} : { toTrash: "" },
@@ -183,11 +179,6 @@ interface MoveProps extends ActionProps {
   readonly onMoved?: (path: string) => void;
 }
 
-/** Undefined if the caller may not list there, or the listing fails. The move then reports its own errors. */
-function ifListed<Result>(listing: Promise<Result>): Promise<Result | undefined> {
-  return listing.catch((error: unknown) => (error instanceof Refusal ? undefined : Promise.reject(error)));
-}
-
 /** The server would refuse each file. This check reports a mistyped destination once, in the dialog. @throws Refusal */
 async function requireBucket(folder: string, signal: AbortSignal): Promise<void> {
   const [, bucket = ""] = folder.split("/");
@@ -197,43 +188,39 @@ async function requireBucket(folder: string, signal: AbortSignal): Promise<void>
     throw new Refusal(`There is no bucket called ${bucket}. The destination must begin with the name of a bucket.`);
 }
 
-/** S3 allows a file and a folder of one name, but a mount shows only one of them. `names` share a folder. @throws Refusal */
-async function requireNoClash(names: readonly string[], signal: AbortSignal): Promise<void> {
-  const [first = ""] = names;
-  const query = { path: directoryOf(first), begin: names.length === 1 ? nameOf(unmarked(first)) : "" };
-  const taken = new Set((await ifListed(wholeListing({ call: "names", query }, signal)))?.entries.map(storedName));
-  const clash = names.find((name) => !taken.has(name) && taken.has(isMarker(name) ? unmarked(name) : markerOf(name)));
-  if (clash !== undefined)
-    throw new Refusal(`There is already a ${isMarker(clash) ? "file" : "folder"} called ${nameOf(unmarked(clash))}.`, "name");
-}
-
 interface PlannedMove {
   readonly changes: readonly MoveAccess[];
   readonly start: () => void;
 }
 
 /** `newName` gives the new stored name of a selected entry. @throws Refusal */
-async function planMove(
-  props: MoveProps,
-  signal: AbortSignal,
-  done: string,
-  newName: (entry: Entry) => string,
-): Promise<PlannedMove> {
+async function planMove(props: MoveProps, signal: AbortSignal, newName: (entry: Entry) => string): Promise<PlannedMove> {
   const { directory, entries, onStart, onMoved } = props;
   const targets = new Map(entries.map((entry) => [storedName(entry), newName(entry)]));
   for (const [from, to] of targets) {
     if (from === to) throw new Refusal("The new name is the same as the old one.", "name");
     if (isMarker(from) && to.startsWith(from)) throw new Refusal("A folder cannot be moved into itself.");
   }
-  await requireNoClash([...targets.values()], signal);
   const items = (await expanded(entries, signal)).map(({ path }) => {
-    const selected = path.slice(0, path.indexOf("/", markerOf(directory).length) + 1 || undefined);
-    return { path, to: targets.get(selected) + path.slice(selected.length) };
+    const entry = path.slice(0, path.indexOf("/", markerOf(directory).length) + 1 || undefined);
+    return { path, to: targets.get(entry) + path.slice(entry.length) };
   });
   if (items.length === 0) throw new Refusal("The selection does not exist any more.");
-  const [first = ""] = targets.values();
+  const selected = new Set(targets.values());
+  const [first = ""] = selected;
+  const isRename = directoryOf(first) === directory;
+  const newNames = items.map(({ to }) => to);
+  const top = isRename ? markerOf(directory) : first.slice(0, first.indexOf("/", 1) + 1);
+  // When folders are merged, a file that exists in both stays behind, and the report names it.
+  for (const [name, obstacle] of await obstaclesTo(newNames, top, signal))
+    if (obstacle.isOtherKind || selected.has(name)) throw new Refusal(formatObstacle(obstacle), "name");
+  const done = ({ path }: Outcome, isOnly: boolean): string => {
+    if (!isOnly) return `moved to ${selected.size === 1 ? unmarked(first) : directoryOf(first)}`;
+    const to = items.find((item) => item.path === path)?.to ?? first;
+    return directoryOf(to) === directoryOf(path) ? `renamed to ${nameOf(unmarked(to))}` : `moved to ${directoryOf(to)}`;
+  };
   const start = (): void => {
-    startJob({ call: "move-files", items, doing: "Moving", done: () => done, onSuccess: () => onMoved?.(first) });
+    startJob({ call: "move-files", items, doing: "Moving", done, onSuccess: () => onMoved?.(first) });
     onStart?.();
   };
   return { changes: await changesOfMove(targets, signal), start };
@@ -289,8 +276,7 @@ function RenameDialog(props: MoveProps) {
   }, []);
   const rename = async ({ name = "" }: Fields): Promise<PlannedMove> => {
     const path = markerOf(directory) + checkedSegment(name.trim());
-    const done = entries[0]?.isDirectory ? `moved to ${path}` : `renamed to ${nameOf(path)}`;
-    return await planMove(props, signal, done, (entry) => storedName({ ...entry, path }));
+    return await planMove(props, signal, (entry) => storedName({ ...entry, path }));
   };
   return (
     <MoveForm entries={entries} action="Rename" plan={rename} onClose={onClose}>
@@ -313,18 +299,20 @@ function MoveDialog(props: MoveProps) {
   const [typed, type] = useState(directory);
   const [browsed, browse] = useState(directory);
   const field = useRef<HTMLInputElement>(null);
-  const { answer: folders = [] } = useAnswer(browsed, () => destinationsIn(browsed));
+  const folders = useAnswer(browsed, () => destinationsIn(browsed));
   const open = (path: string): void => {
     type(path);
     browse(path);
     field.current?.focus();
   };
   const move = async (): Promise<PlannedMove> => {
-    const segments = typed.trim().split("/").filter(Boolean);
-    const target = typed === browsed ? browsed : `/${segments.map((one) => checkedSegment(one)).join("/")}`;
+    const target = typed === browsed ? browsed : unmarked(typedFolder(typed));
+    const mistake = target === browsed ? undefined : likelyMistake(markerOf(target));
+    if (mistake !== undefined) throw new Refusal(mistake);
+    if (hasControls(target) && target !== browsed) throw new Refusal("A name cannot contain control characters.");
     const newName = (entry: Entry): string => markerOf(target) + storedName(entry).slice(markerOf(directory).length);
     await requireBucket(target, signal);
-    return await planMove(props, signal, `moved to ${target}`, newName);
+    return await planMove(props, signal, newName);
   };
   return (
     <MoveForm entries={entries} action="Move" plan={move} onClose={onClose}>
@@ -340,7 +328,7 @@ function MoveDialog(props: MoveProps) {
             </button>
           </li>
         )}
-        {folders.map((path) => (
+        {folders.answer?.map((path) => (
           <li key={path}>
             <button type="button" class="bare" onClick={() => open(path)}>
               <Icon name="folder" />
@@ -349,6 +337,7 @@ function MoveDialog(props: MoveProps) {
           </li>
         ))}
       </ul>
+      <Loaded from={folders}>{() => null}</Loaded>
     </MoveForm>
   );
 }

@@ -1,4 +1,5 @@
 /** The details of one file: a preview, its properties, its copies, its versions, and its actions. */
+
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { formatCopies, formatCount, formatMany, formatSize } from "../../../../core/base/units.ts";
@@ -7,9 +8,10 @@ import { type FileDetails, VERSIONS_MAX } from "../../models/file-model.ts";
 import type { CopiesByPath, FileCopies, FileVersion } from "../../models/model.ts";
 import { isInBucket } from "../../models/places.ts";
 import { ConfirmButton } from "../common/dialog.tsx";
+import { Loaded } from "../common/loaded.tsx";
 import { ExactName, Mark } from "../common/parts.tsx";
 import { directoryOf, nameOf, routeOf } from "../common/routes.ts";
-import { addressOf, ask, post, type QueryState, reasonOf, useAnswer } from "../common/server.ts";
+import { addressOf, ask, post, reasonOf, useAnswer } from "../common/server.ts";
 import { filesChanged } from "../common/signal.ts";
 import { when } from "../common/times.ts";
 import { PublicUrl } from "../sharing/public.tsx";
@@ -21,12 +23,7 @@ import { Preview } from "./preview.tsx";
 import { enqueue } from "./upload-queue.ts";
 import { Chooser } from "./uploads.tsx";
 
-/** Like `useAnswer`, but asks again when this browser has changed files. */
-function useCurrent<Answer>(key: string, question: () => Promise<Answer>): QueryState<Answer> {
-  const state = useAnswer(key, question);
-  useEffect(() => filesChanged.subscribe(state.again), []);
-  return state;
-}
+const AGAIN_MS = 5_000;
 
 interface OneFileProps {
   readonly path: string;
@@ -40,20 +37,29 @@ interface OneFileProps {
 const READ_ONLY = { mayWrite: false, mayDelete: false, mayTag: false, mayHold: false };
 
 export function OneFile({ path, need, mayWrite, isReadOnly }: OneFileProps) {
-  const details = useCurrent(path, () => ask<FileDetails>("file", { path }));
-  const versions = useCurrent(path, () => ask<readonly FileVersion[]>("versions", { path }));
-  const copies = useCurrent(path, async () => (need === 0 ? {} : await ask<CopiesByPath>("copies", { path })));
+  const details = useAnswer(path, () => ask<FileDetails>("file", { path }), AGAIN_MS);
+  const versions = useAnswer(path, () => ask<readonly FileVersion[]>("versions", { path }));
+  const copies = useAnswer(path, async () => (need === 0 ? {} : await ask<CopiesByPath>("copies", { path })), AGAIN_MS);
+  useEffect(() => {
+    const ends = [details, versions, copies].map(({ again }) => filesChanged.subscribe(again));
+    return () => ends.map((end) => end());
+  }, []);
   const heading = useRef<HTMLHeadingElement>(null);
   useEffect(() => {
     heading.current?.focus({ preventScroll: true });
     heading.current?.scrollIntoView({ block: "nearest" });
   }, []);
   const [name, folder] = [nameOf(path), routeOf("files", directoryOf(path))];
-  const file = details.failure === undefined ? details.answer && { ...details.answer, ...(isReadOnly && READ_ONLY) } : undefined;
-  const kept = versions.failure === undefined ? versions.answer : undefined;
+  const known = details.answer ?? details.stale;
+  const file = known && { ...known, ...(isReadOnly && READ_ONLY) };
+  const kept = versions.answer ?? versions.stale;
+  // The versions are not polled, but they follow the file.
+  const newest = kept?.[0]?.isDeletion === false ? kept[0].version : undefined;
+  useEffect(() => {
+    if (kept !== undefined && newest !== file?.version) versions.again();
+  }, [details.atMs, details.failure]);
   const isDeleted = kept?.[0]?.isDeletion === true;
   const isInTrash = isDeleted && kept.some(({ isDeletion }) => !isDeletion);
-  const found = copies.answer?.[path];
   const restore = (): void => startJob({ call: "restore-files", items: [{ path }], doing: "Restoring", done: () => "restored" });
   return (
     <aside class="detail" aria-label={name} onKeyDown={({ key }) => key === "Escape" && location.assign(folder)}>
@@ -65,30 +71,49 @@ export function OneFile({ path, need, mayWrite, isReadOnly }: OneFileProps) {
           Close
         </a>
       </header>
-      {file !== undefined && <Actions path={path} file={file} />}
-      {file !== undefined && <Preview path={path} file={file} key={file.version} />}
-      {file !== undefined && <Properties path={path} file={file} />}
-      {details.failure !== undefined && (
+      {isDeleted && file === undefined ? (
         <div class="row apart">
-          <p>{isDeleted ? "This file is deleted." : details.failure}</p>
+          <p>This file is deleted.</p>
           {isInTrash && mayWrite && !isReadOnly && (
             <button type="button" onClick={restore}>
               Restore
             </button>
           )}
         </div>
+      ) : (
+        <Loaded from={details}>
+          {() =>
+            file && (
+              <>
+                <Actions path={path} file={file} />
+                <Preview path={path} file={file} key={file.version} />
+                <Properties path={path} file={file} />
+              </>
+            )
+          }
+        </Loaded>
       )}
       {kept !== undefined && (
-        <Versions
-          path={path}
-          newest={kept}
-          file={file}
-          mayRestore={!isReadOnly && (file?.mayWrite ?? mayWrite)}
-          key={kept[0]?.version}
-        />
+        <Loaded from={versions}>
+          {() => (
+            <Versions
+              path={path}
+              newest={kept}
+              file={file}
+              mayRestore={!isReadOnly && (file?.mayWrite ?? mayWrite)}
+              key={kept[0]?.version}
+            />
+          )}
+        </Loaded>
       )}
-      {file !== undefined && versions.failure !== undefined && <p class="soft">The versions are not shown: {versions.failure}</p>}
-      {found !== undefined && <CopyList found={found} need={need} path={path} />}
+      {file !== undefined && kept === undefined && versions.failure !== undefined && (
+        <p class="soft">The versions are not shown: {versions.failure}</p>
+      )}
+      {file !== undefined && (
+        <Loaded from={copies} doing="Comparing the copies">
+          {({ [path]: found }) => found && <CopyList found={found} need={need} path={path} />}
+        </Loaded>
+      )}
     </aside>
   );
 }
@@ -121,7 +146,16 @@ function Actions({ path, file }: { readonly path: string; readonly file: FileDet
           Share
         </button>
         {mayWrite && isInBucket(path) && (
-          <Chooser label="Replace" takes="file" onChoose={(files) => enqueue(files.map(([, one]) => [path, one]))} />
+          <Chooser
+            label="Replace"
+            takes="file"
+            onChoose={(files) =>
+              enqueue(
+                directoryOf(path),
+                files.map(([, one]) => [nameOf(path), one]),
+              )
+            }
+          />
         )}
         {mayDelete && isInBucket(path) && button("Rename")}
         {mayDelete && button("Move")}
@@ -147,7 +181,7 @@ function Properties({ path, file }: { readonly path: string; readonly file: File
     [
       "Legal hold",
       hasLegalHold === null ? null : hasLegalHold ? "On" : "Off",
-      file.mayHold && <EditLegalHold path={path} file={file} />,
+      file.mayHold && <EditLegalHold path={path} file={file} key={file.version} />,
     ],
   ];
   return (
@@ -192,7 +226,8 @@ function Versions({ path, newest, file, mayRestore }: VersionsProps) {
       (error: unknown) => say(reasonOf(error)),
     );
   const restore = async (version: number): Promise<void> => {
-    await post("restore", { path, version });
+    const current = newest[0]?.isDeletion === false ? newest[0].version : 0;
+    await post("restore", { path, version, current });
     announceSuccess(`Version ${version} of ${nameOf(path)} is restored as a new version.`);
     filesChanged.now();
   };
@@ -259,7 +294,7 @@ function CopyList({ found, need, path }: CopyListProps) {
     <section>
       <div>
         <h3>{formatSafety(found, need)}</h3>
-        <a href={routeOf("explain", path)}>Explain a read</a>
+        <a href={routeOf("explain", path)}>Explain a get or a put</a>
         {found.chunkCopies !== null && (need > 1 || found.chunkCopies !== 1) && (
           <p class="soft">
             Its content is spread over all nodes.{" "}
@@ -269,10 +304,10 @@ function CopyList({ found, need, path }: CopyListProps) {
         )}
       </div>
       <ul class="list">
-        {found.copies.map(({ node, state, words }) => (
+        {found.copies.map(({ node, label = node, state, words }) => (
           <li key={node}>
             <span>
-              <a href={`#/nodes/${node}`}>{node}</a> {words}
+              <a href={`#/nodes/${node}`}>{label}</a> {words}
             </span>
             <Mark severity={state === "current" ? "note" : "warning"} />
           </li>

@@ -1,15 +1,17 @@
 /** The file browser: a folder's listing, the actions on its entries, and the details of one file beside it. */
 
 import { useState } from "preact/hooks";
-import { directoriesAbove, markerOf } from "../../../../core/base/register-name.ts";
+import { directoriesAbove, markerOf, unmarked } from "../../../../core/base/register-name.ts";
 import { shellCommand } from "../../../../core/base/shell.ts";
+import { typedFolder } from "../../../../core/base/typed-path.ts";
 import { formatCount, formatFiles, formatMany } from "../../../../core/base/units.ts";
 import { type FolderRights, LEFT_OUT_NAME, type PreparedZip } from "../../models/file-model.ts";
 import type { Entry } from "../../models/model.ts";
-import { isBucket, isInBucket } from "../../models/places.ts";
+import { isBucket, isInBucket, storedName } from "../../models/places.ts";
 import { FirstSteps } from "../common/first-steps.tsx";
 import { type Fields, Form, Input } from "../common/form.tsx";
 import { Icon } from "../common/icons.tsx";
+import { Loaded } from "../common/loaded.tsx";
 import { NewBucket } from "../common/new-bucket.tsx";
 import { Failure } from "../common/notice.tsx";
 import { Command } from "../common/parts.tsx";
@@ -18,16 +20,16 @@ import { addressOf, post, reasonOf } from "../common/server.ts";
 import { useSession } from "../common/session.ts";
 import { FolderAccess } from "../sharing/access.tsx";
 import { PublicMarks, PublicUrl } from "../sharing/public.tsx";
-import { Entries, storedName } from "./entries.tsx";
+import { Entries } from "./entries.tsx";
 import { OneFile } from "./file.tsx";
 import { DIALOGS, NewFolderDialog } from "./file-dialogs.tsx";
 import { useFolderRights } from "./folder-rights.ts";
 import { type FolderView, NOTHING, useFolderView } from "./folder-view.ts";
 import { announce, announceSuccess } from "./jobs.tsx";
-import { hasMore, type ListedEntries } from "./listing.ts";
+import { hasMore, type ListedEntries, ListingLimits } from "./listing.tsx";
 import { OwnFolders } from "./own-folders.tsx";
-import { enqueue } from "./upload-queue.ts";
-import { Chooser, type ChosenFile, useDrop } from "./uploads.tsx";
+import { type ChosenFile, enqueue } from "./upload-queue.ts";
+import { Chooser, useDrop } from "./uploads.tsx";
 
 interface FilesProps {
   /** A directory, or with `isFile` a file in it. */
@@ -51,6 +53,8 @@ function Browser({ path, isFile, need, copyOf }: FilesProps) {
   const directory = isFile ? directoryOf(path) : path;
   const isRoot = directory === "/";
   const isOutside = isOutsideBuckets(directory);
+  const view = useFolderView(directory);
+  const { listing, isEmpty } = view;
   const granted = useFolderRights(directory);
   const isReadOnly = copyOf !== undefined;
   const rights = {
@@ -58,14 +62,15 @@ function Browser({ path, isFile, need, copyOf }: FilesProps) {
     mayWrite: granted.mayWrite && !isReadOnly && !isOutside,
     mayDelete: granted.mayDelete && !isReadOnly,
   };
-  const view = useFolderView(directory);
-  const { listed, failure, isEmpty } = view;
   const [isCreating, setCreating] = useState(false);
-  const add = (files: readonly ChosenFile[]): void => enqueue(files.map(([name, file]) => [markerOf(directory) + name, file]));
-  const mayAdd = rights.mayWrite && !rights.writesOnlyBelow;
+  const add = (files: readonly ChosenFile[]): void => enqueue(directory, files);
+  const hasNoBucket = listing.listed?.hasNoBucket === true;
+  const mayAdd = rights.mayWrite && !rights.writesOnlyBelow && !hasNoBucket;
   const instead = rights.mayWrite ? "Open one of your folders first." : "Ask an administrator for access.";
-  const refuse = (): void => announce(isOutside ? "Open a bucket first." : `You may not upload into this folder. ${instead}`);
+  const refuse = (): void =>
+    announce(isOutside || hasNoBucket ? "Open a bucket first." : `You may not upload into this folder. ${instead}`);
   const isOver = useDrop((files) => void files.then(mayAdd ? add : refuse, (error: unknown) => announce(reasonOf(error))));
+  if (hasNoBucket && !isFile) return <NoBucket directory={directory} />;
   return (
     <div class={`files${isFile ? " with-file" : ""}${isOver && mayAdd ? " over" : ""}`}>
       <header>
@@ -75,16 +80,37 @@ function Browser({ path, isFile, need, copyOf }: FilesProps) {
           <Tools directory={directory} view={view} rights={rights} onNewFolder={() => setCreating(true)} onUpload={add} />
         </div>
       </header>
-      {isCreating && <NewFolderDialog directory={directory} entries={listed?.entries ?? []} onClose={() => setCreating(false)} />}
+      {isCreating && (
+        <NewFolderDialog directory={directory} entries={listing.listed?.entries ?? []} onClose={() => setCreating(false)} />
+      )}
       <Warnings directory={directory} mirrorSource={copyOf} />
       {!isFile && <FirstSteps isEmpty={isRoot && isEmpty} directory={directory} />}
       {!isFile && <PublicUrl name={markerOf(directory)} />}
-      <ListingFailure directory={directory} failure={failure} isDeadEnd={listed === undefined && !isFile} />
-      {listed?.incomplete ? <p class="banner warning">This list may be incomplete: {listed.incomplete}.</p> : null}
       <div class="browser">
         <div class="listing">
-          {isEmpty && <Empty directory={directory} mayAdd={mayAdd} />}
-          {!isEmpty && <Listing directory={directory} view={view} rights={rights} opened={isFile ? path : ""} need={need} />}
+          {listing.failure !== undefined && listing.listed === undefined && !isFile ? (
+            <DeadEnd directory={directory} failure={listing.failure} />
+          ) : (
+            <Loaded from={listing}>
+              {(listed) => (
+                <>
+                  <ListingLimits listing={listing} />
+                  {isEmpty ? (
+                    <Empty directory={directory} mayAdd={mayAdd} />
+                  ) : (
+                    <Table
+                      directory={directory}
+                      listed={listed}
+                      view={view}
+                      rights={rights}
+                      opened={isFile ? path : ""}
+                      need={need}
+                    />
+                  )}
+                </>
+              )}
+            </Loaded>
+          )}
         </div>
         {isFile && <OneFile path={path} need={need} mayWrite={granted.mayWrite} isReadOnly={isReadOnly} key={path} />}
       </div>
@@ -176,16 +202,9 @@ function Warnings({ directory, mirrorSource }: { readonly directory: string; rea
   );
 }
 
-interface ListingFailureProps {
-  readonly directory: string;
-  readonly failure: string | undefined;
-  /** Neither a listing nor a file is shown, so a user needs another way into the subfolders. */
-  readonly isDeadEnd: boolean;
-}
-
-function ListingFailure({ directory, failure, isDeadEnd }: ListingFailureProps) {
-  const { isOperator } = useSession();
-  if (failure === undefined || isOperator || !isDeadEnd) return <Failure>{failure}</Failure>;
+/** Neither a listing nor a file is shown, so a user needs another way into the subfolders. */
+function DeadEnd({ directory, failure }: { readonly directory: string; readonly failure: string }) {
+  if (useSession().isOperator) return <Failure>{failure}</Failure>;
   return (
     <OwnFolders inside={directory}>
       <Failure>{failure}</Failure>
@@ -194,14 +213,14 @@ function ListingFailure({ directory, failure, isDeadEnd }: ListingFailureProps) 
   );
 }
 
-interface ListingProps extends FolderProps, Pick<FilesProps, "need"> {
+interface TableProps extends FolderProps, Pick<FilesProps, "need"> {
+  readonly listed: ListedEntries<Entry>;
   /** The path of the file whose details are shown, or empty. */
   readonly opened: string;
 }
 
-function Listing({ directory, view, rights, opened, need }: ListingProps) {
-  const { listed, entries, chosen, search, isLarge, isLoading, order, sortBy, selected, select, selectAll, reach } = view;
-  if (listed === undefined) return null;
+function Table({ directory, listed, view, rights, opened, need }: TableProps) {
+  const { entries, chosen, search, isLarge, isLoading, order, sortBy, selected, select, selectAll, reach } = view;
   return (
     <>
       <Selection
@@ -322,8 +341,7 @@ export function Above({ path: inner }: { readonly path: string }) {
 
 /** A user may be allowed to list a folder, but not the folders that lead to it. */
 function OpenFolder({ inside }: { readonly inside: string }) {
-  const open = async ({ path = "" }: Fields): Promise<void> =>
-    location.assign(routeOf("files", `/${path.trim().split("/").filter(Boolean).join("/")}`));
+  const open = async ({ path = "" }: Fields): Promise<void> => location.assign(routeOf("files", unmarked(typedFolder(path))));
   return (
     <Form action="Open" onSubmit={open}>
       <Input
@@ -334,6 +352,20 @@ function OpenFolder({ inside }: { readonly inside: string }) {
         isRequired
       />
     </Form>
+  );
+}
+
+function NoBucket({ directory }: { readonly directory: string }) {
+  return (
+    <div class="files">
+      <div class="empty">
+        <Icon name="bucket" />
+        <h1>There is no bucket called {directory.split("/")[1]}.</h1>
+        <a class="button" href="#/files/">
+          All files
+        </a>
+      </div>
+    </div>
   );
 }
 

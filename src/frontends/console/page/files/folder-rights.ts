@@ -10,6 +10,6 @@ const NO_RIGHTS: FolderRights = { mayWrite: false, mayDelete: false, maySeeTrash
 export function useFolderRights(path: string): FolderRights {
   const { isOperator } = useSession();
   const question = async () => (isOperator ? ALL_RIGHTS : await ask<FolderRights>("folder-rights", { path }));
-  const { answer, failure } = useAnswer(path, question, isOperator ? undefined : AGAIN_MS);
-  return answer ?? (isOperator || failure !== undefined ? ALL_RIGHTS : NO_RIGHTS);
+  const { answer, stale, failure } = useAnswer(path, question, isOperator ? undefined : AGAIN_MS);
+  return answer ?? stale ?? (isOperator || failure !== undefined ? ALL_RIGHTS : NO_RIGHTS);
 }

@@ -1,15 +1,16 @@
 /** The state of the file browser: which entries of a folder are loaded, searched for, sorted and selected. */
+
 import { useEffect, useMemo, useState } from "preact/hooks";
 import type { Entry } from "../../models/model.ts";
+import { storedName } from "../../models/places.ts";
 import { nameOf } from "../common/routes.ts";
-import { type Order, sorted, storedName } from "./entries.tsx";
-import { AHEAD, FIRST_PAGE, hasMore, LISTED_MAX, type ListedEntries, useListing } from "./listing.ts";
+import { type Order, sorted } from "./entries.tsx";
+import { AHEAD, FIRST_PAGE, hasMore, LISTED_MAX, type Listing, searchable, useListing } from "./listing.tsx";
 
 export const NOTHING: ReadonlySet<string> = new Set();
 
 export interface FolderView {
-  readonly listed: ListedEntries<Entry> | undefined;
-  readonly failure: string | undefined;
+  readonly listing: Listing<Entry>;
   readonly isEmpty: boolean;
   readonly isLarge: boolean;
   /** The rest of the folder is being loaded, in order to sort or select all of it. */
@@ -37,7 +38,8 @@ export function useFolderView(directory: string): FolderView {
   const [reached, reach] = useState(0);
   // The server lists by name, so any other order needs all entries.
   const needsAll = isSelectingAll || order.by !== "name" || order.isDescending;
-  const { listed, failure, isLarge, matches } = useFolder(directory, search, needsAll ? LISTED_MAX : reached + AHEAD);
+  const { listing, isLarge, matches } = useFolder(directory, search, needsAll ? LISTED_MAX : reached + AHEAD);
+  const { listed } = listing;
   const isLoading = listed !== undefined && needsAll && hasMore(listed);
   const entries = useMemo(() => sorted(matches, order, isLarge), [matches, order, isLarge]);
   const chosen = useMemo(
@@ -61,7 +63,7 @@ export function useFolderView(directory: string): FolderView {
   };
   const isEmpty = listed?.entries.length === 0 && search === "" && !listed.incomplete;
   const actions = { searchFor, sortBy, select, selectAll: () => setSelectingAll(true), reach };
-  return { listed, failure, isEmpty, isLarge, isLoading, entries, search, order, selected, chosen, ...actions };
+  return { listing, isEmpty, isLarge, isLoading, entries, search, order, selected, chosen, ...actions };
 }
 
 /** A small folder is searched in the browser, for any part of a name. A large one is searched by the server, for a prefix. */
@@ -70,12 +72,13 @@ function useFolder(path: string, search: string, wanted: number) {
   const isLarge = all.listed !== undefined && (all.listed.next !== "" || all.listed.entries.length > FIRST_PAGE);
   const isRemote = isLarge && search !== "";
   const found = useListing(isRemote ? { call: "names", query: { path, begin: search } } : undefined, wanted);
-  const { listed, failure } = isRemote ? found : all;
+  const listing = isRemote ? found : all;
+  const { listed } = listing;
   const matches = useMemo(() => {
     const entries = listed?.entries ?? [];
     return isRemote || search === ""
       ? entries
-      : entries.filter((one) => nameOf(one.path).toLowerCase().includes(search.toLowerCase()));
+      : entries.filter((one) => searchable(nameOf(one.path)).includes(searchable(search)));
   }, [listed, search]);
-  return { listed, failure, isLarge, matches };
+  return { listing, isLarge, matches };
 }

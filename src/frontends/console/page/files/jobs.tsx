@@ -16,8 +16,8 @@ export interface Task {
   readonly items: readonly BatchItem[];
   /** As in "Deleting". */
   readonly doing: string;
-  /** What has become of a file, as in "in the trash". */
-  readonly done: (outcome: Outcome) => string;
+  /** What has become of a file, as in "in the trash". `isOnly`: the report is about no other file. */
+  readonly done: (outcome: Outcome, isOnly: boolean) => string;
   /** Whether the report of a deletion offers to restore the files that are in the trash. */
   readonly mayUndo?: boolean;
   /** Called if all items have succeeded. */
@@ -94,7 +94,7 @@ function summaryOf({ task, outcomes }: Job): string {
   // That the marker of a folder has been moved or deleted says nothing about its files.
   const hasFiles = task.items.some(({ path }) => !isMarker(path));
   const counted = succeeded.filter(({ path }) => !(hasFiles && isMarker(path)));
-  const sentences = [...Map.groupBy(counted, task.done)].map(([what, some]) => {
+  const sentences = [...Map.groupBy(counted, (one) => task.done(one, counted.length === 1))].map(([what, some]) => {
     const [only] = task.items.length === 1 ? some : [];
     const subject = only === undefined ? formatItems(some) : nameOf(only.path) || only.path;
     return `${subject} ${only !== undefined || subject.startsWith("1 ") ? "is" : "are"} ${what}.`;

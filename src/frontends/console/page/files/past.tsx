@@ -4,11 +4,11 @@ import { markerOf } from "../../../../core/base/register-name.ts";
 import { formatSize } from "../../../../core/base/units.ts";
 import type { Entry, Folder } from "../../models/model.ts";
 import { Icon, iconOfFile } from "../common/icons.tsx";
-import { Failure } from "../common/notice.tsx";
+import { Loaded } from "../common/loaded.tsx";
 import { ExactName } from "../common/parts.tsx";
 import { directoryOf, pastRoute, titleOf } from "../common/routes.ts";
 import { addressOf, ask, useAnswer } from "../common/server.ts";
-import { localTime, when } from "../common/times.ts";
+import { exactTime, localTime, when, withLocalTimes } from "../common/times.ts";
 import { Above } from "./files.tsx";
 import { useFolderRights } from "./folder-rights.ts";
 import { RollbackDialog } from "./rollback.tsx";
@@ -23,9 +23,11 @@ export function Past({ path, atMs }: PastProps) {
   const { mayWrite } = useFolderRights(path);
   const [typed, setTyped] = useState(localTime(atMs || Date.now()));
   const [isRestoring, setRestoring] = useState(false);
+  // The field is less exact than the address: it has no milliseconds, and some local times occur twice.
+  const typedMs = atMs > 0 && typed === localTime(atMs) ? atMs : new Date(typed).getTime();
   const show = (event: Event): void => {
     event.preventDefault();
-    location.assign(pastRoute(path, new Date(typed).getTime()));
+    location.assign(pastRoute(path, typedMs));
   };
   return (
     <div class="files past">
@@ -48,12 +50,18 @@ export function Past({ path, atMs }: PastProps) {
           <button type="submit">Show</button>
         </form>
         {atMs > 0 && mayWrite && (
-          <button type="button" class="main" aria-haspopup="dialog" onClick={() => setRestoring(true)}>
+          <button
+            type="button"
+            class="main"
+            aria-haspopup="dialog"
+            disabled={Number.isNaN(typedMs)}
+            onClick={() => setRestoring(true)}
+          >
             Restore this folder
           </button>
         )}
       </div>
-      {isRestoring && <RollbackDialog path={path} atMs={atMs} onClose={() => setRestoring(false)} />}
+      {isRestoring && <RollbackDialog path={path} atMs={typedMs} onClose={() => setRestoring(false)} />}
       {atMs > 0 ? <PastEntries path={path} atMs={atMs} /> : <p class="soft">Choose a time, in your own time zone.</p>}
     </div>
   );
@@ -62,15 +70,15 @@ export function Past({ path, atMs }: PastProps) {
 function PastEntries({ path, atMs }: PastProps) {
   const [cursors, setCursors] = useState<readonly string[]>([]);
   const after = cursors.at(-1) ?? "";
-  const { answer, failure } = useAnswer(after, () => ask<Folder>("past", { path, at: atMs, after }));
-  if (answer === undefined) return failure === undefined ? <p role="status">Loading …</p> : <Failure>{failure}</Failure>;
-  const { entries, next, incomplete } = answer;
-  return (
+  const then = useAnswer(after, () => ask<Folder>("past", { path, at: atMs, after }));
+  const page = ({ entries, next, incomplete }: Folder) => (
     <>
       {incomplete === "" ? (
-        <p class="soft">This is exactly what the folder held at {localTime(atMs).replace("T", " ")}.</p>
+        <p class="soft">This is exactly what the folder held at {exactTime(atMs)}.</p>
       ) : (
-        <p class="banner warning">Files or versions of that time may be missing: {incomplete}.</p>
+        <p class="banner warning">
+          Files or versions of {exactTime(atMs)} may be missing: {withLocalTimes(incomplete)}.
+        </p>
       )}
       {entries.length === 0 && <p>No files of that time were found.</p>}
       <ul class="list">
@@ -97,6 +105,7 @@ function PastEntries({ path, atMs }: PastProps) {
       </div>
     </>
   );
+  return <Loaded from={{ ...then, failure: then.failure && withLocalTimes(then.failure) }}>{page}</Loaded>;
 }
 
 function PastEntry({ entry, atMs }: { readonly entry: Entry; readonly atMs: number }) {

@@ -1,9 +1,12 @@
 /** The preview of a file. Text is inserted as text, and ../content.ts explains why no media can run a script. */
+
 import { useState } from "preact/hooks";
 import { formatRoundSize } from "../../../../core/base/units.ts";
 import type { FileDetails } from "../../models/file-model.ts";
+import { Loaded } from "../common/loaded.tsx";
 import { nameOf } from "../common/routes.ts";
-import { addressOf, useAnswer } from "../common/server.ts";
+import { addressOf, refusalIn, useAnswer } from "../common/server.ts";
+import { decodedText } from "./decoded-text.ts";
 
 const TEXT_BYTES = 32 * 2 ** 10;
 /** A larger image or PDF document is loaded only on request. */
@@ -44,24 +47,30 @@ export function Preview({ path, file }: PreviewProps) {
 }
 
 function TextPreview({ path, file: { sizeBytes } }: PreviewProps) {
-  const { answer: text } = useAnswer(path, async () => {
+  const isCut = sizeBytes > TEXT_BYTES;
+  const start = useAnswer(path, async () => {
     const response = await fetch(addressOf("preview", { path, bytes: TEXT_BYTES }));
-    return response.ok ? textIn(await response.arrayBuffer()) : undefined;
+    if (!response.ok) throw refusalIn(await response.json());
+    return decodedText(new Uint8Array(await response.arrayBuffer()), isCut);
   });
-  if (text === undefined || text === "") return null;
   return (
-    <div>
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard can scroll it only while it has the focus */}
-      <pre class="preview" tabIndex={0}>
-        {text}
-      </pre>
-      {sizeBytes > TEXT_BYTES && <small class="soft">The preview shows the first {formatRoundSize(TEXT_BYTES)}.</small>}
-    </div>
+    <Loaded from={start} doing="Loading the preview">
+      {(decoded) =>
+        decoded?.text ? (
+          <div>
+            {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard can scroll it only while it has the focus */}
+            <pre class="preview" tabIndex={0}>
+              {decoded.text}
+            </pre>
+            <small class="soft">
+              {isCut && `The preview shows the first ${formatRoundSize(TEXT_BYTES)}. `}
+              {decoded.encoding === "latin1" && "The text is not UTF-8, and is shown as Latin-1."}
+            </small>
+          </div>
+        ) : (
+          <p class="soft">{decoded === null ? "There is no preview of this kind of file." : "The file is empty."}</p>
+        )
+      }
+    </Loaded>
   );
-}
-
-/** Decodes UTF-8, or returns undefined for binary content. The last character may be cut off. */
-function textIn(bytes: ArrayBuffer): string | undefined {
-  const text = new TextDecoder().decode(bytes, { stream: true });
-  return /[\0\ufffd]/.test(text) ? undefined : text;
 }

@@ -5,7 +5,7 @@ import type { RollbackPreview } from "../../models/past-model.ts";
 import { Confirmation } from "../common/dialog.tsx";
 import { ExactName } from "../common/parts.tsx";
 import { ask, useAnswer } from "../common/server.ts";
-import { localTime } from "../common/times.ts";
+import { exactTime, withLocalTimes } from "../common/times.ts";
 import { Notice, useClosing } from "./file-dialogs.tsx";
 import { announce, formatItems, startJob } from "./jobs.tsx";
 
@@ -21,8 +21,9 @@ export function RollbackDialog({ path, atMs, onClose }: RollbackProps) {
   const signal = useClosing();
   const { answer, failure } = useAnswer(path, () => ask<RollbackPreview>("rollback", { path, at: atMs }, { signal }));
   const [deletes, setDeletes] = useState(false);
-  const title = `Restore ${path} as it was at ${localTime(atMs).replace("T", " ")}?`;
-  if (answer === undefined) return <Notice title={title} text={failure ?? "Comparing the files …"} onClose={onClose} />;
+  const title = `Restore ${path} as it was at ${exactTime(atMs)}?`;
+  if (answer === undefined)
+    return <Notice title={title} text={withLocalTimes(failure ?? "Comparing the files …")} onClose={onClose} />;
   const { reverted, undeleted, created, exceptions, doubt, isComplete } = answer;
   const items = [...reverted, ...undeleted];
   const remove = (): void =>
@@ -46,7 +47,7 @@ export function RollbackDialog({ path, atMs, onClose }: RollbackProps) {
       onConfirm={confirm}
       onClose={onClose}
     >
-      {doubt !== "" && <p class="banner warning">Files or versions of that time may be missing: {doubt}.</p>}
+      {doubt !== "" && <p class="banner warning">Files or versions of that time may be missing: {withLocalTimes(doubt)}.</p>}
       {items.length === 0 && <p>There is nothing to bring back.</p>}
       <Group label="Set back to an earlier version" items={reverted} />
       <Group label="Brought back after a deletion" items={undeleted} />

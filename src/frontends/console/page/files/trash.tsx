@@ -1,20 +1,22 @@
 /** The deleted files below a folder, which can be restored or deleted permanently. */
+
 import { useState } from "preact/hooks";
 import { markerOf, unmarked } from "../../../../core/base/register-name.ts";
 import { formatCount, formatSize } from "../../../../core/base/units.ts";
 import type { FolderRights, TrashEntry } from "../../models/file-model.ts";
 import { Confirmation, ConfirmButton } from "../common/dialog.tsx";
 import { Icon, iconOfFile } from "../common/icons.tsx";
+import { Loaded } from "../common/loaded.tsx";
 import { ExactName } from "../common/parts.tsx";
 import { routeOf } from "../common/routes.ts";
 import { useAnswer } from "../common/server.ts";
 import { useSession } from "../common/session.ts";
 import { when } from "../common/times.ts";
-import { formatTotal, Notice, useClosing, wholeListing } from "./file-dialogs.tsx";
+import { formatTotal, Notice, useClosing } from "./file-dialogs.tsx";
 import { Above } from "./files.tsx";
 import { useFolderRights } from "./folder-rights.ts";
 import { announce, formatItems, startJob } from "./jobs.tsx";
-import { hasMore, LISTED_MAX, useListing } from "./listing.ts";
+import { hasMore, LISTED_MAX, ListingLimits, searchable, useListing, wholeListing } from "./listing.tsx";
 
 const SHOWN_STEP = 100;
 const ABOUT_SPACE = "Disk space is freed later, in the background. An administrator can free it at once on the bucket's page.";
@@ -28,16 +30,11 @@ function purge(entries: readonly TrashEntry[]): void {
   startJob({ call: "purge-files", items, doing: "Deleting", done: () => "permanently deleted" });
 }
 
-function searchable(text: string): string {
-  return text.normalize().toLowerCase();
-}
-
 /** A file that is restored and deleted again is no longer selected. */
 function keyOf({ path, version }: TrashEntry): string {
   return `${version}${path}`;
 }
 
-// biome-ignore lint/complexity/noExcessiveCognitiveComplexity: the markup has many optional parts
 export function Trash({ path }: { readonly path: string }) {
   const [shown, show] = useState(SHOWN_STEP);
   const [open, setOpen] = useState<"restore" | "purge">();
@@ -48,7 +45,8 @@ export function Trash({ path }: { readonly path: string }) {
   const [withMoved, setWithMoved] = useState(false);
   // The server reads the whole trash for each sorted page. A search needs all pages, so it sorts them here.
   const query = { path, ...(wanted === "" && { newestFirst: "" }), ...(withMoved && { withMoved: "" }) };
-  const { listed, failure } = useListing<TrashEntry>({ call: "trash", query }, wanted === "" ? shown : LISTED_MAX);
+  const listing = useListing<TrashEntry>({ call: "trash", query }, wanted === "" ? shown : LISTED_MAX);
+  const { listed } = listing;
   const entries = (listed?.entries ?? [])
     .filter((entry) => searchable(entry.path).includes(wanted))
     .sort((a, b) => b.changedAtMs - a.changedAtMs);
@@ -92,6 +90,7 @@ export function Trash({ path }: { readonly path: string }) {
         </div>
         <p class="soft">
           Deleted files{path === "/" ? "" : ` of ${path} and its subfolders`}, most recently deleted first.{" "}
+          {!isOperator && "In a bucket without versioning, you see only those that you may delete. "}
           {path !== "/" && <a href="#/trash">Show all deleted files</a>}
         </p>
         {isOperator && (
@@ -102,9 +101,13 @@ export function Trash({ path }: { readonly path: string }) {
         )}
       </header>
       {open !== undefined && <WholeTrash path={path} action={open} onClose={() => setOpen(undefined)} />}
-      {failure !== undefined && <p class="banner warning">{failure}</p>}
-      {listed?.incomplete ? <p class="banner warning">This list may be incomplete: {listed.incomplete}.</p> : null}
-      {listed?.entries.length === 0 && !listed.incomplete && <p>The trash is empty.</p>}
+      <Loaded from={listing}>
+        {({ entries: all, incomplete }) =>
+          all.length === 0 &&
+          !incomplete && <p>{isOperator ? "The trash is empty." : "There are no deleted files here that you may see."}</p>
+        }
+      </Loaded>
+      <ListingLimits listing={listing} />
       {wanted !== "" && listed !== undefined && (
         <p role="status">
           {hasMore(listed)
@@ -127,7 +130,7 @@ export function Trash({ path }: { readonly path: string }) {
             rights={rights}
             isSelected={selection.has(keyOf(entry))}
             onToggle={() => toggle(entry)}
-            key={entry.path}
+            key={keyOf(entry)}
           />
         ))}
       </ul>
@@ -164,7 +167,7 @@ function Selection({ selected, isAll, rights, onSelectAll }: SelectionProps) {
               Restore selected
             </button>
           )}
-          {rights.mayPurge && <PurgeButton label="Delete selected" subject={formatItems(selected)} entries={selected} />}
+          {rights.mayPurge && <PurgeButton label="Delete selected" entries={selected} />}
         </div>
       )}
     </div>
@@ -198,6 +201,7 @@ function Deleted({ entry, rights, isSelected, onToggle }: DeletedProps) {
           {formatSize(sizeBytes)}, {isMoved ? "moved or renamed" : "deleted"} {when(changedAtMs)}
           {by && ` by ${by}`}. {expiry}
           {entry.mayExpireEarlier && ", unless a lifecycle rule deletes it earlier"}.
+          {entry.isInHistory && " The bucket's history keeps it."}
         </small>
       </span>
       <div class="row">
@@ -206,19 +210,26 @@ function Deleted({ entry, rights, isSelected, onToggle }: DeletedProps) {
             Restore
           </button>
         )}
-        {rights.mayPurge && <PurgeButton label="Delete" subject={path} entries={[entry]} />}
+        {rights.mayPurge && <PurgeButton label="Delete" entries={[entry]} />}
       </div>
     </li>
   );
 }
 
+function aboutHistory(entries: readonly TrashEntry[]): string {
+  const kept = formatItems(entries.filter(({ isInHistory }) => isInHistory));
+  return `${kept} cannot be deleted permanently yet, because a bucket's history keeps all that was deleted within its period.`;
+}
+
 interface PurgeProps {
-  readonly label: string;
-  readonly subject: string;
+  readonly label: "Delete" | "Delete selected";
   readonly entries: readonly TrashEntry[];
 }
 
-function PurgeButton({ label, subject, entries }: PurgeProps) {
+function PurgeButton({ label, entries }: PurgeProps) {
+  const free = entries.filter(({ isInHistory }) => !isInHistory);
+  if (free.length === 0) return null;
+  const subject = label === "Delete" ? (free[0]?.path ?? "") : formatItems(free);
   return (
     <ConfirmButton
       label={label}
@@ -226,9 +237,10 @@ function PurgeButton({ label, subject, entries }: PurgeProps) {
       title={`Delete ${subject} permanently?`}
       action="Delete permanently"
       undo={null}
-      onConfirm={() => purge(entries)}
+      onConfirm={() => purge(free)}
     >
       <p>This deletes all versions, except for those that object lock protects.</p>
+      {free.length < entries.length && <p>{aboutHistory(entries)}</p>}
       <p class="soft">{ABOUT_SPACE}</p>
     </ConfirmButton>
   );
@@ -273,12 +285,15 @@ function WholeTrash({ path, action, onClose }: WholeTrashProps) {
         {rest}
       </Confirmation>
     );
-  const versioned = entries.filter(({ isVersioned }) => isVersioned);
-  const chosen = withVersioned ? entries : entries.filter(({ isVersioned }) => !isVersioned);
+  const free = entries.filter(({ isInHistory }) => !isInHistory);
+  if (free.length === 0 && entries.length > 0) return <Notice title={title} text={aboutHistory(entries)} onClose={onClose} />;
+  const versioned = free.filter(({ isVersioned }) => isVersioned);
+  const chosen = withVersioned ? free : free.filter(({ isVersioned }) => !isVersioned);
   const confirm = (): void => (chosen.length > 0 ? purge(chosen) : announce("Nothing was deleted."));
   return (
     <Confirmation title={title} action="Delete permanently" undo={null} onConfirm={confirm} onClose={onClose}>
       <p>This deletes {formatTotal(chosen)} with all earlier versions, except for those that object lock protects.</p>
+      {free.length < entries.length && <p>{aboutHistory(entries)}</p>}
       <p class="soft">{ABOUT_SPACE}</p>
       {versioned.length > 0 && (
         <label class="check">

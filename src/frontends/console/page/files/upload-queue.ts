@@ -1,8 +1,10 @@
 /** The queue of this browser's uploads. Larger files are sent in parts, so that any size is possible and a retry resumes. */
+import { markerOf } from "../../../../core/base/register-name.ts";
 import { CHUNK_BYTES_MAX, PARTS_MAX } from "../../../../core/limits.ts";
 import type { OverwriteCheck } from "../../models/model.ts";
 import { addressOf, ask, post, type Query, Refusal, reasonOf } from "../common/server.ts";
 import { filesChanged, Signal, warnBeforeLeaving } from "../common/signal.ts";
+import { formatObstacle, obstaclesTo } from "./taken-names.ts";
 
 const PART_BYTES = 8 * 2 ** 20;
 /** The largest request body that a server accepts. */
@@ -10,8 +12,14 @@ const PART_BYTES_MAX = CHUNK_BYTES_MAX;
 /** Browsers open six connections to a server, and the rest of the console needs some. */
 const IN_FLIGHT = 3;
 
-/** `asking`: the file exists, and the user has to decide. `skipped` includes cancelled uploads. */
-type State = "waiting" | "sending" | "asking" | "failed" | "done" | "skipped";
+/**
+ * The user has to decide in the states `asking`, where the file exists, and `clashing`, where a file and a folder would share a
+ * name. `skipped` includes cancelled uploads.
+ */
+type State = "waiting" | "sending" | "asking" | "clashing" | "failed" | "done" | "skipped";
+
+/** A chosen file with its path relative to the target folder. An empty folder has no file. */
+export type ChosenFile = readonly [name: string, file: File | undefined];
 
 export interface Upload {
   readonly id: number;
@@ -20,9 +28,10 @@ export interface Upload {
   readonly file: File | undefined;
   state: State;
   sentBytes: number;
-  failure?: string;
+  /** Why it has failed, or what it clashes with. */
+  reason?: string;
   /** What the user was told about the file that this upload replaces. */
-  replaces?: OverwriteCheck;
+  replaces?: OverwriteCheck & { readonly hasChanged: boolean };
   /** The multipart upload, and how many of its parts are stored. */
   multipart?: { readonly upload: string; readonly parts: number } | undefined;
   abort?: AbortController;
@@ -43,10 +52,27 @@ export function isFinished({ state }: Upload): boolean {
   return state === "done" || state === "skipped";
 }
 
-export function enqueue(files: readonly (readonly [path: string, file: File | undefined])[]): void {
-  const added = files.map(([path, file]): Upload => ({ id: ++lastId, path, file, state: "waiting", sentBytes: 0 }));
+export function enqueue(directory: string, files: readonly ChosenFile[]): void {
+  const folder = markerOf(directory);
+  const added = files.map(
+    ([name, file]): Upload => ({ id: ++lastId, path: folder + name, file, state: "waiting", sentBytes: 0 }),
+  );
   uploads = (uploads.every(isFinished) ? [] : uploads).concat(added);
-  resume(added);
+  queueChanged.now();
+  void startUnlessClashing(added, folder);
+}
+
+async function startUnlessClashing(added: readonly Upload[], folder: string): Promise<void> {
+  const newName = ({ path, file }: Upload): string => (file === undefined ? markerOf(path) : path);
+  // If the server does not answer, each upload reports that.
+  const obstacles = await obstaclesTo(added.map(newName), folder).catch(() => undefined);
+  for (const upload of added) {
+    const obstacle = obstacles?.get(newName(upload));
+    if (upload.state !== "waiting" || !obstacle?.isOtherKind) continue;
+    upload.state = "clashing";
+    upload.reason = formatObstacle(obstacle);
+  }
+  resume(added.filter(({ state }) => state === "waiting"));
 }
 
 /** Queues uploads again after a failure, or after the user has agreed that they replace files. */
@@ -103,7 +129,7 @@ async function attempt(upload: Upload): Promise<void> {
   } catch (error) {
     if (signal.aborted) return skip(upload);
     upload.state = "failed";
-    upload.failure = reasonOf(error);
+    upload.reason = reasonOf(error);
   }
 }
 
@@ -116,13 +142,13 @@ async function createFolder({ path }: Upload): Promise<State> {
 async function store(upload: Upload, file: File, signal: AbortSignal): Promise<State> {
   const { path, replaces } = upload;
   const now = await ask<OverwriteCheck>("at-stake", { path }, { signal });
-  if (now.exists && (replaces === undefined || (now.isLostForGood && !replaces.isLostForGood))) {
-    upload.replaces = now;
+  if (now.version > 0 && (now.version !== replaces?.version || (now.isLostForGood && !replaces.isLostForGood))) {
+    upload.replaces = { ...now, hasChanged: replaces !== undefined };
     return "asking";
   }
-  if (!now.exists) upload.replaces = undefined;
-  // A file that appears meanwhile is not replaced.
-  const last = { path, type: file.type, ...(!now.exists && { ifAbsent: "" }) };
+  if (now.version === 0) upload.replaces = undefined;
+  // A file or a version that appears meanwhile is not replaced.
+  const last = { path, type: file.type, ...(now.version === 0 ? { ifAbsent: "" } : { current: String(now.version) }) };
   if (file.size <= PART_BYTES) await put(upload, "content", last, file, 0, signal);
   else await storeInParts(upload, file, last, signal);
   upload.sentBytes = file.size;

@@ -6,13 +6,19 @@ import { Gauge } from "../common/parts.tsx";
 import { nameOf } from "../common/routes.ts";
 import { Refusal } from "../common/server.ts";
 import { useSignal } from "../common/signal.ts";
-import { LISTED_MAX } from "./listing.ts";
-import { allUploads, cancel, clearUploads, isFinished, queueChanged, resume, type Upload } from "./upload-queue.ts";
+import { LISTED_MAX } from "./listing.tsx";
+import {
+  allUploads,
+  type ChosenFile,
+  cancel,
+  clearUploads,
+  isFinished,
+  queueChanged,
+  resume,
+  type Upload,
+} from "./upload-queue.ts";
 
 const SHOWN_MAX = 50;
-
-/** A chosen file with its path relative to the target folder. An empty folder has no file. */
-export type ChosenFile = readonly [name: string, file: File | undefined];
 
 export function UploadQueue() {
   useSignal(queueChanged);
@@ -22,6 +28,7 @@ export function UploadQueue() {
     waiting = [],
     sending = [],
     asking = [],
+    clashing = [],
     failed = [],
     done = [],
     skipped = [],
@@ -31,7 +38,7 @@ export function UploadQueue() {
   const [sentBytes, sizeBytes] = [sumBy(counted, (upload) => upload.sentBytes), sumBy(counted, ({ file }) => file?.size ?? 0)];
   const others = [
     [done.filter(({ replaces }) => replaces !== undefined), "replaced"],
-    [asking, "to confirm"],
+    [[...asking, ...clashing], "to confirm"],
     [failed, "failed"],
     [skipped, "cancelled"],
   ] as const;
@@ -41,11 +48,11 @@ export function UploadQueue() {
       : `${formatCount(done.length)} of ${formatFiles(uploads.length)} uploaded`,
     ...others.filter(([some]) => some.length > 0).map(([some, what]) => `${formatCount(some.length)} ${what}`),
   ];
-  const open = [asking, failed, sending, waiting].flat();
+  const open = [asking, clashing, failed, sending, waiting].flat();
   const isPermanent = asking.some(({ replaces }) => replaces?.isLostForGood);
   return (
     <section
-      class={`banner report${failed.length + asking.length > 0 ? " warning" : isBusy ? "" : " fades"}`}
+      class={`banner report${failed.length + asking.length + clashing.length > 0 ? " warning" : isBusy ? "" : " fades"}`}
       onAnimationEnd={clearUploads}
       aria-label="Uploads"
     >
@@ -60,6 +67,11 @@ export function UploadQueue() {
           {asking.length > 1 && (
             <button type="button" onClick={() => resume(asking)}>
               {isPermanent ? "Replace all permanently" : "Replace all"}
+            </button>
+          )}
+          {clashing.length > 1 && (
+            <button type="button" onClick={() => resume(clashing)}>
+              Upload all anyway
             </button>
           )}
           {failed.length > 1 && (
@@ -86,7 +98,7 @@ export function UploadQueue() {
 }
 
 function OneUpload({ upload }: { readonly upload: Upload }) {
-  const { path, file, state, sentBytes, failure, replaces } = upload;
+  const { path, file, state, sentBytes, reason, replaces } = upload;
   const [name, size] = [nameOf(path), formatSize(file?.size ?? 0)];
   const consequence = replaces?.isLostForGood
     ? "Replacing it cannot be undone."
@@ -94,10 +106,16 @@ function OneUpload({ upload }: { readonly upload: Upload }) {
   const words: Partial<Record<Upload["state"], string>> = {
     waiting: `${size}, waiting`,
     sending: `${formatSize(sentBytes)} of ${size}`,
-    asking: `This file exists. ${consequence}`,
-    failed: failure,
+    asking: `This file ${replaces?.hasChanged ? "has changed since you were asked" : "exists"}. ${consequence}`,
+    clashing: `${reason} A mount or a download can have only one of the two.`,
+    failed: reason,
   };
-  const action = state === "failed" ? "Retry" : replaces?.isLostForGood ? "Replace permanently" : "Replace";
+  const actions: Partial<Record<Upload["state"], string>> = {
+    asking: replaces?.isLostForGood ? "Replace permanently" : "Replace",
+    clashing: "Upload anyway",
+    failed: "Retry",
+  };
+  const action = actions[state];
   return (
     <li>
       <span>
@@ -105,7 +123,7 @@ function OneUpload({ upload }: { readonly upload: Upload }) {
         <small>{words[state]}</small>
       </span>
       <span class="row">
-        {(state === "failed" || state === "asking") && (
+        {action !== undefined && (
           <button type="button" aria-label={`${action} ${name}`} onClick={() => resume([upload])}>
             {action}
           </button>
