@@ -288,9 +288,11 @@ export interface Explanation {
     readonly answeredBy: string;
     readonly asked: readonly { readonly node: string; readonly elapsedMs?: number; readonly answer: string }[];
     readonly settled: boolean;
+    /** How much of the content was read, and matched its checksums. At most 256 MiB are read. */
+    readonly verifiedBytes: number;
     readonly elapsedMs: number;
   };
-  /** For a get: why the read failed. */
+  /** Why the get failed, or why the put would. */
   readonly failure?: string;
 }
 

@@ -153,7 +153,7 @@ async function findIn(ports: GetPorts, path: Path, options: ObjectGetOptions) {
 }
 
 /** Downloads a chunked version. `isWanted` means that the caller asked for this version number, not for the current one. */
-async function* chunked<Pinned extends PinnedBytes = never>(
+export async function* chunked<Pinned extends PinnedBytes = never>(
   ports: GetPorts,
   path: Path,
   version: Version,

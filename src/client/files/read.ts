@@ -50,8 +50,8 @@ export interface ReadRequest {
   readonly version: number;
   readonly want: "head" | "content";
   readonly budgetMs: number;
-  /** Called for every request when it ends. */
-  readonly onAnswer?: (node: NodeNumber, elapsedMs: number, answer: string) => void;
+  /** Called for every request when it ends. One that has failed has no time. */
+  readonly onAnswer?: (node: NodeNumber, elapsedMs: number | undefined, answer: string) => void;
 }
 
 export interface HeadRead {
@@ -316,13 +316,12 @@ async function callAndReportAnswer(
   timeoutMs: number,
 ): Promise<AnswerBody> {
   const startedMs = runtime.clock.monotonicMs();
-  const ended = (answer: string) => onAnswer(node, runtime.clock.monotonicMs() - startedMs, answer);
   try {
     const answer = await peers.call(node, configuration, body, timeoutMs);
-    ended(describe(body, answer));
+    onAnswer(node, runtime.clock.monotonicMs() - startedMs, describe(body, answer));
     return answer;
   } catch (error) {
-    ended(messageOf(error));
+    onAnswer(node, undefined, messageOf(error));
     throw error;
   }
 }

@@ -15,8 +15,8 @@ class ExplainGetCommand extends ClientCommand {
   static override paths = [["explain", "get"]];
   static override usage = Command.Usage({
     details: `
-      Reads PATH, and shows which replicas were asked, the answer and the latency of each, and what the result guarantees. If the
-      file does not exist, add -v to see the answers.
+      Reads PATH, and shows which replicas were asked, the answer and the latency of each, and what the result guarantees. Up to
+      256 MiB of the content are read and verified. If the file does not exist, add -v to see the answers.
     `,
     examples: [["Why is this file slow to read?", "$0 explain get /photos/1.jpg"]],
   });
@@ -34,7 +34,7 @@ class ExplainPutCommand extends ClientCommand {
   static override paths = [["explain", "put"]];
   static override usage = Command.Usage({
     details: `
-      Shows which replicas a put of PATH would need, and why. Nothing is written.
+      Shows which replicas a put of PATH would need, and why. It fails if too few of them answer. Nothing is written.
     `,
     examples: [["Which DataNode would coordinate this put?", "$0 explain put /photos/1.jpg"]],
   });
