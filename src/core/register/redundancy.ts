@@ -31,6 +31,9 @@ export function partitionStates(map: ObservedMap): Readonly<Record<PartitionStat
 export interface SpareNodes {
   /** How many more DataNodes may fail, whichever they are, before some file cannot be read or written. */
   readonly nodes: number;
+  /** The same for reads alone, and for writes alone. Negative if some of them fail already. */
+  readonly reads: number;
+  readonly writes: number;
   /**
    * The replica set with the fewest copies to spare: in the worst case, all that fail are in it. Undefined: there is none yet.
    */
@@ -41,15 +44,18 @@ export interface SpareNodes {
 export function spareOf(map: ClusterMap, up: ReadonlySet<NodeNumber>, storage?: StorageStatus | null): SpareNodes {
   const writable = new Set(map.nodes.flatMap(({ number, full }) => (full || !up.has(number) ? [] : [number])));
   let worst: ReplicaSet | undefined;
-  let least = Number.POSITIVE_INFINITY;
+  let [reads, writes] = [fewestSpareShards(map, up, storage), Number.POSITIVE_INFINITY];
   for (const set of distinctSets(map)) {
     const count = (living: ReadonlySet<NodeNumber>) => set.nodes.filter((node) => living.has(node)).length;
+    reads = Math.min(reads, count(up) - readNeed(set));
+    // A write reads the newest version first, so it needs R replicas, too. Without a holder of shards, it stores copies.
     const left = Math.min(count(up) - readNeed(set), count(writable) - writeNeed(set));
-    if (left >= least) continue;
+    if (left >= writes) continue;
     worst = set;
-    least = left;
+    writes = left;
   }
-  return { nodes: worst === undefined ? 0 : Math.max(0, Math.min(least, fewestSpareShards(map, up, storage))), worst };
+  if (worst === undefined) return { nodes: 0, reads: -1, writes: -1, worst };
+  return { nodes: Math.max(0, Math.min(reads, writes)), reads, writes, worst };
 }
 
 /** How many more DataNodes may fail before some file cannot be read or written, according to the node states in the map. */

@@ -22,9 +22,16 @@ export interface ResponseTimes {
 
 type Nodes = readonly NodeStatus[];
 
+/** The status keeps the last times that a DataNode has measured, and that were measured of it, after it has failed. */
+function upOf(nodes: Nodes): Nodes {
+  return nodes.filter(({ node }) => node.state === NodeState.UP);
+}
+
 /** How quickly one DataNode answers each of the others: `node` is the one that asks. */
 export function timesAsSeenBy(nodes: Nodes, number: NodeNumber): readonly ResponseTimes[] {
-  return nodes.flatMap(({ node, peers }) => {
+  const up = upOf(nodes);
+  if (!up.some(({ node }) => node.number === number)) return [];
+  return up.flatMap(({ node, peers }) => {
     const times = node.number === number ? undefined : peers.find((one) => one.number === number);
     if (times === undefined) return [];
     return [{ node: nodeName(node.number), lookUpMs: times.lookUpMs || null, storeMs: times.acceptMs || null }];
@@ -37,7 +44,7 @@ export function timesAsSeenBy(nodes: Nodes, number: NodeNumber): readonly Respon
  */
 export function responseTimes(nodes: Nodes): readonly ResponseTimes[] {
   const measured = Map.groupBy(
-    nodes.flatMap(({ peers }) => peers),
+    upOf(nodes).flatMap(({ peers }) => peers),
     ({ number }) => number,
   );
   return nodes.map(({ node: { number, state } }) => {
@@ -63,7 +70,7 @@ const PARTITIONS_ASKED = 32;
 export function timesWith(map: ClusterMap, nodes: Nodes, n: number): (quorum: QuorumSize) => QuorumTimes {
   const candidates = placeable(map);
   if (candidates.length < n) return () => ({ readMs: null, writeMs: null });
-  const up = new Set(nodes.flatMap(({ node }) => (node.state === NodeState.UP ? [node.number] : [])));
+  const up = new Set(upOf(nodes).map(({ node }) => node.number));
   const assigned = firstAssignment(candidates, { n, w: n, r: n }, PARTITIONS_ASKED);
   const sets = assigned.flatMap((configuration) => configuration.sets.map((set) => set.nodes.filter((node) => up.has(node))));
   const times = new Map(nodes.map(({ node, peers }) => [node.number, new Map(peers.map((one) => [one.number, one]))]));

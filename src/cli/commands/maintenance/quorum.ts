@@ -5,6 +5,7 @@ import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { formatCopies, formatDuration, formatFiles, formatMany, formatSize } from "../../../core/base/units.ts";
 import { formatQuorum, omitsReplicas, parseQuorumSpec, type QuorumSpec } from "../../../core/cluster/quorum/quorum-spec.ts";
 import { formatQuorumStatus, formatRebalance, quorumRow } from "../../../core/views/cluster.ts";
+import { formatEffects, quorumEffects } from "../../../core/views/quorum-effects.ts";
 import { type QuorumTimes, timesWith } from "../../../core/views/response-times.ts";
 import type { SetQuorumReply } from "../../../core/wire/generated/messages.ts";
 import { newestMap } from "../../administration/newest-map.ts";
@@ -51,7 +52,7 @@ class QuorumSetCommand extends ClientCommand {
       The cluster first records the new quorum, and then changes the partitions in batches. While a partition changes, its reads
       and writes need both the old and the new quorum. Reads and writes continue, and no acknowledged write is lost. Some
       changes, such as a larger W or a smaller R, scan all files first. If N grows, files are also copied to more DataNodes.
-      --dry-run also estimates the read and write latency, from the current round-trip times between the DataNodes.
+      --dry-run also shows the tolerated failures and the disk space, and estimates the latency from the current round-trip times.
 
       The command waits, and reports the progress on stderr. If you interrupt it, the change continues, even if servers fail. A
       second \`set\` replaces the first one at any time. To undo a change, set the previous quorum again.
@@ -99,8 +100,10 @@ class QuorumSetCommand extends ClientCommand {
       const status = await client.status({ eventual: true, peers: true });
       const map = await newestMap(client, status);
       const times = (quorum: QuorumSpec) => timesWith(map, status.nodes, quorum.n)(quorum);
-      const [now, then] = [times(before), times(after)];
-      const words = [formatQuorumPlan(reply, true), timesLine("now", now), timesLine("then", then)];
+      const now = { ...times(before), ...quorumEffects(map, status) };
+      const then = { ...times(after), ...quorumEffects(map, status, after) };
+      const effects = [`now, ${formatEffects(now)}`, `then, ${formatEffects(then)}`];
+      const words = [formatQuorumPlan(reply, true), ...effects, timesLine("now", now), timesLine("then", then)];
       output.row({ ...fields, dryRun: true, inForce: false, now, then }, words.filter(Boolean).join("\n"));
       return;
     }

@@ -77,6 +77,12 @@ export function shortagesOf(map: ClusterMap, target: ClusterMap, reports: readon
   return exceeding(map, reports, growthByMoves(map, target, reports, "end"), (report) => spareBytes(report, headroom));
 }
 
+/** How much more the disks hold together once the data is where `target` places it, instead of where `map` does. */
+export function addedBytesOf(map: ClusterMap, target: ClusterMap, reports: readonly DiskReport[]): number {
+  const [then, now] = [growthByMoves(map, target, reports, "end"), growthByMoves(map, map, reports, "end")];
+  return Math.round(sumBy(reporting(map, reports), (report) => bytesOnDisk(report, then(report) - now(report))));
+}
+
 /** The DataNodes that this growth would bring to automatic purging, or so close that the estimate cannot tell. */
 export function purgingAfter(map: ClusterMap, reports: readonly DiskReport[], growth: Growth): readonly Shortage[] {
   return map.policy.autoPurge ? exceeding(map, reports, growth, (report) => bytesBeforePurging(report, REPAIR_MARGINS)) : [];
