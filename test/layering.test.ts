@@ -65,7 +65,14 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   // The checker must know nothing of the implementation that it judges.
   "verify/check": ["core/base", "core/limits.ts"],
   // This code runs in browsers.
-  "frontends/console/page": ["core/base", "core/limits.ts", "core/wire", "core/views", "frontends/console/models"],
+  "frontends/console/page": [
+    "core/base",
+    "core/limits.ts",
+    "core/wire",
+    "core/views",
+    "core/cluster/quorum/quorum-spec.ts",
+    "frontends/console/models",
+  ],
 };
 
 /** These connect the logic of a role or a front end to the real world, so they may also import adapters. */

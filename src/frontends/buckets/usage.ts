@@ -5,16 +5,11 @@ import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { ROOT } from "../../core/base/path.ts";
-import { markerOf } from "../../core/base/register-name.ts";
 import type { BucketSettings } from "../../core/bucket-settings/settings.ts";
 import { isKeeping } from "../../core/cluster/retention/mirror-keep.ts";
 import type { Periods } from "../../core/cluster/retention/versioning.ts";
-import { FILES_IN_FLIGHT, PARTS_MAX } from "../../core/limits.ts";
+import { FILES_IN_FLIGHT } from "../../core/limits.ts";
 import type { Reclaimable, UsageReply } from "../../core/wire/generated/messages.ts";
-
-/** Counting takes a listing for each upload, and a read for each part. */
-const UPLOADS_COUNTED_MAX = 1_000;
-const UPLOADS_AT_ONCE = 4;
 
 /** Sizes of one copy. Every stored version is in exactly one of them. */
 export interface SizesByKind {
@@ -89,21 +84,13 @@ export async function bytesUnderKeep(
   return keptBytes;
 }
 
-/** The parts of the open multipart uploads below a directory. Null if they are too many, or cannot all be listed now. */
+/**
+ * One copy of what `qdfs purge --uploads` would free below a directory: puts that were interrupted or are running, and the parts
+ * of multipart uploads. Null if a DataNode cannot tell. @throws QdfsError ACCESS_DENIED: only admins may ask
+ */
 export async function unfinishedUploadBytes(client: Client, directory: Path): Promise<number | null> {
-  const multipart = client.uploads;
-  const open = await multipart.open(markerOf(directory), { path: "", id: "" }, UPLOADS_COUNTED_MAX);
-  let [sizeBytes, partsLeft, isKnown] = [0, PARTS_MAX, !open.more && open.incomplete === ""];
-  await forEachConcurrently(open.uploads, UPLOADS_AT_ONCE, async (upload) => {
-    for (let after: number | undefined = 0; isKnown && after !== undefined; ) {
-      const page = await multipart.numbers(upload, after, 0);
-      partsLeft -= page.numbers.length;
-      isKnown &&= partsLeft >= 0 && page.incomplete === "";
-      for (const part of isKnown ? await multipart.parts(upload, page.numbers) : []) sizeBytes += part?.version.sizeBytes ?? 0;
-      after = page.more ? page.numbers.at(-1) : undefined;
-    }
-  });
-  return isKnown ? sizeBytes : null;
+  const { unfinishedBytes, absent, failures } = await client.purge(directory, { dryRun: true });
+  return absent.length + failures > 0 ? null : Math.round(unfinishedBytes / client.map.policy.n);
 }
 
 function bytesOf(client: Client, { reclaimable }: UsageReply, kind: string): number {

@@ -18,7 +18,7 @@ import * as settings from "./buckets/bucket-settings.ts";
 import { bucketSizes, changeBucket, createBucket, listBuckets, oneBucket, removeBucket } from "./buckets/buckets.ts";
 import { keepPast, keptPast } from "./buckets/kept-past.ts";
 import { bucket, path, text } from "./buckets/query.ts";
-import { freeSpace, spaceOf, storeSpace, toCount } from "./buckets/space.ts";
+import { freeSpace, spaceOf, storeSpace, toCount, uploadSpace } from "./buckets/space.ts";
 import {
   auditingCall,
   type Call,
@@ -57,6 +57,7 @@ export const ADMIN_CALLS: readonly (readonly [name: string, call: Call])[] = [
     ),
   ],
   ["GET store-space", operatorCall(storeSpace)],
+  ["GET upload-space", operatorCall((request) => uploadSpace(request, path(request.query)))],
   ["POST free-space", operatorCall((request) => freeSpace(request, bucket(request.query)))],
   ["GET bucket", bucketCall("ListBucket", oneBucket)],
   ["POST create-bucket", bucketCall("CreateBucket", createBucket)],

@@ -5,7 +5,7 @@ import { REPLICAS_MAX } from "../../core/limits.ts";
 import { createKey, createLink, createTemporaryKey, listKeys, revokeKey, sharing } from "./access/keys.ts";
 import { ADMIN_CALLS } from "./admin-calls.ts";
 import { count, path, text } from "./buckets/query.ts";
-import { events, explain, planQuorum, quorumTimes, responseTimesOf, scrubs } from "./cluster/insight.ts";
+import { events, explain, nodeFiles, previewQuorum, quorumTimes, responseTimesOf, scrubs } from "./cluster/insight.ts";
 import { FILE_CALLS } from "./files/file-calls.ts";
 import type { Session } from "./models/model.ts";
 import { type Call, operatorCall, perKeyCall, s3Call } from "./requests/call.ts";
@@ -31,11 +31,14 @@ const CLUSTER_CALLS: readonly Row[] = [
     operatorCall(({ client, query }) => client.history({ spanMs: count(query, "spanMs"), nodes: query.has("nodes") })),
   ],
   ["GET events", operatorCall(({ client }) => events(client))],
-  ["GET explain", operatorCall(({ client, query }) => explain(client, path(query)))],
+  ["GET explain", operatorCall(({ client, query }) => explain(client, query.has("put") ? "put" : "get", path(query)))],
+  ["GET node-files", operatorCall(({ client, query }) => nodeFiles(client, text(query, "node"), query.get("after") ?? ""))],
   ["GET scrubs", operatorCall(({ client }) => scrubs(client))],
   [
     "GET quorum",
-    operatorCall(({ client, query }) => planQuorum(client, count(query, "n"), count(query, "w"), count(query, "r"))),
+    operatorCall(({ client, query }) =>
+      previewQuorum(client, { n: count(query, "n"), w: count(query, "w"), r: count(query, "r") }),
+    ),
   ],
   [
     "GET quorum-times",

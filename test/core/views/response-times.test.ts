@@ -28,6 +28,7 @@ test("a slow disk is seen by all others, and makes nobody else slow", () => {
   expect(timesAsSeenBy(nodes, SLOW)).toEqual(["dn-1", "dn-2", "dn-4"].map((node) => ({ node, lookUpMs: 1, storeMs: 40 })));
   const away = clusterWith({ dead: [SLOW] });
   expect(responseTimes(away.nodes)[2]).toEqual({ node: "dn-3", lookUpMs: null, storeMs: null });
+  expect([timesAsSeenBy(away.nodes, SLOW), timesAsSeenBy(away.nodes, 1).map(({ node }) => node)]).toEqual([[], ["dn-2", "dn-4"]]);
 });
 
 test("a write that waits for all copies also waits for a slow disk, and a read from one copy for nobody", () => {

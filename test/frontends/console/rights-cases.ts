@@ -178,6 +178,8 @@ const CLUSTER_CASES: Cases = {
   "GET history": { needs: "operator", query: { spanMs: "1000" } },
   "GET events": { needs: "operator" },
   "GET explain": { needs: "operator", query: file },
+  "GET node-files": { needs: "operator", query: { node: "dn-1" } },
+  "GET upload-space": { needs: "operator", query: { path: "/" } },
   "GET scrubs": { needs: "operator" },
   "GET quorum": { needs: "operator", query: { n: "1", w: "1", r: "1" } },
   "GET quorum-times": { needs: "operator", query: { n: "1" } },

@@ -170,15 +170,16 @@ test("each figure is what its purge deletes, and the store's figures include del
   await multipart.put(await multipart.begin("/sums/open", {}, ""), 1, Buffer.alloc(16), { headers: () => ({}) });
   const { sizes, deletedBuckets } = await store();
   const added = Object.fromEntries(Object.keys(sizes).map((name) => [name, sizes[name] - before[name]]));
-  expect(added).toEqual({ currentBytes: 2, oldVersionBytes: 1, movedBytes: 2, trashBytes: 12, uploadBytes: 16 });
+  expect(added).toEqual({ currentBytes: 2, oldVersionBytes: 1, movedBytes: 2, trashBytes: 12 });
   expect(deletedBuckets).toEqual([{ name: "gone", sizeBytes: 8 }]);
   const free = async (kind: string) => ({
     ...(await root.call("POST free-space", { name: "sums", [kind]: "" })).json,
     ...(await root.call("GET space", { path: "/sums" })).json.kept,
+    uploadsLeft: (await root.call("GET upload-space", { path: "/sums" })).json.sizeBytes,
   });
   expect(await free("trash")).toMatchObject({ sizeBytes: 4, trashBytes: 0, oldVersionBytes: 1, movedBytes: 2 });
-  expect(await free("versions")).toMatchObject({ sizeBytes: 1, oldVersionBytes: 0, movedBytes: 0, uploadBytes: 16 });
-  expect(await free("uploads")).toMatchObject({ abortedUploads: 1, uploadBytes: 0 });
+  expect(await free("versions")).toMatchObject({ sizeBytes: 1, oldVersionBytes: 0, movedBytes: 0, uploadsLeft: 16 });
+  expect(await free("uploads")).toMatchObject({ uploadBytes: 16, uploadsLeft: 0 });
 });
 
 test("a bucket can be deleted when only delete markers are left, and not before", async () => {

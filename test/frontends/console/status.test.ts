@@ -34,7 +34,13 @@ test("a dead DataNode: what is wrong once, what it costs, and the commands witho
     state: "up",
     ifItDied: "about 50% of the files would be unavailable",
   });
-  expect(second).toMatchObject({ severity: "warning", state: "down, no heartbeat for 9 s", opsPerSec: null, ifItDied: null });
+  expect(second).toMatchObject({
+    severity: "warning",
+    state: "down, no heartbeat for 9 s",
+    opsPerSec: null,
+    usedBytes: null,
+    ifItDied: null,
+  });
 });
 
 test.each([{ dead: [2] }, { dead: [2, 3] }, { dead: [2, 3], headless: true }, { full: [1, 2] }])(
@@ -46,15 +52,24 @@ test.each([{ dead: [2] }, { dead: [2, 3] }, { dead: [2, 3], headless: true }, { 
 );
 
 test("the list of nodes says where each one runs, and has the SuperNodes", () => {
-  const statuses = { 1: { fileSystem: { device: "1", usedBytes: 1, dataDir: "/mnt/a" } } };
+  const statuses = { 1: { directory: "/mnt/a" } };
   const { nodes, superNodeList } = statusOf(observationsOf({ statuses }));
-  expect(nodes.slice(0, 2)).toMatchObject([{ address: "h1:71", directory: "/mnt/a" }, { directory: "" }]);
+  expect(nodes.slice(0, 2)).toMatchObject([{ address: "h1:71", place: "h1:/mnt/a" }, { place: "h2" }]);
   expect(superNodeList).toMatchObject([{ address: "s:7000", severity: "note", state: "up" }]);
   expect(statusOf(observedMembers({ leader: 2, away: [3] })).superNodeList).toEqual([
     { id: "sn-1", address: "h1:7000", severity: "note", state: "stands by" },
     { id: "sn-2", address: "h2:7001", severity: "note", state: "leads" },
     { id: "sn-3", address: "h3:7002", severity: "warning", state: "does not answer" },
   ]);
+});
+
+test("a conversion to an erasure code is work in progress until it has settled", () => {
+  const observations = observationsOf({});
+  const workOf = (settled: boolean) => {
+    const storage = { k: 2, m: 2, spares: [], waitsFor: [], waitingBytes: 1_024, shardBytes: 0, copyBytes: 3_072, settled };
+    return statusOf({ ...observations, status: { ...observations.status, storage } }).storage?.work;
+  };
+  expect([workOf(false), workOf(true)]).toEqual(["1.0 KiB to be coded, or to lose their copies", undefined]);
 });
 
 test("what only a SuperNode knows is unknown without one, and never zero", () => {
@@ -155,5 +170,5 @@ test("the forecast repeats the warnings of the DataNodes, and is unknown without
   const calm = observationsOf({});
   const raised = [{ node: 2, alarm: { kind: "full-soon", words: ["the disk will be full in about 9 days"] } }];
   const cases = [calm, { ...calm, status: { ...calm.status, raised } }, observationsOf({ headless: true })];
-  expect(cases.map((one) => statusOf(one).forecast)).toEqual([[], ["dn-2: the disk will be full in about 9 days"], null]);
+  expect(cases.map((one) => statusOf(one).forecast)).toEqual([[], ["dn-2 (h2): the disk will be full in about 9 days"], null]);
 });

@@ -127,12 +127,12 @@ export class ChunkCollector implements Collector {
 
   /** Scans the whole index for rows of wanted owners that may be garbage. `beforeRead` can delay the read of each head. */
   scan(
-    isWanted: (owner: Path) => boolean,
+    isWanted: (owner: Path, row: ChunkRow) => boolean,
     beforeRead?: () => Promise<void>,
     cursor = { after: "" },
   ): AsyncGenerator<readonly SuspectRows[], undefined> {
     return new SuspectScan(this.#parts, {
-      isWanted: (row) => isWanted(row.owner) && this.#isOurs(row),
+      isWanted: (row) => isWanted(row.owner, row) && this.#isOurs(row),
       isDoomed: (row) => this.#parts.chunks.isDoomed(row),
       isStopped: () => this.worker.isStopped,
       readHead: async (owner, use) => {
@@ -144,8 +144,13 @@ export class ChunkCollector implements Collector {
   }
 
   /** The result of `scan`, grouped by owner. It includes all rows of unfinished uploads, and of owners that cannot be read. */
-  suspects(isWanted: (owner: Path) => boolean): AsyncGenerator<OwnedRows, undefined> {
+  suspects(isWanted: (owner: Path, row: ChunkRow) => boolean): AsyncGenerator<OwnedRows, undefined> {
     return groupByOwner(rowsIn(this.scan(isWanted)));
+  }
+
+  /** Whether a row may belong to an unfinished upload. This reads no head. */
+  mayBeUnfinished(row: ChunkRow): boolean {
+    return isUpload(row.owner) || this.recentPuts.of(keyOf(row))?.stage === "uploading";
   }
 
   /** The rows here of these uploads that belong to one owner. */

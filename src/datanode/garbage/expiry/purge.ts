@@ -248,7 +248,11 @@ export class Purge {
         this.#explain(`some unreferenced chunks are kept, because a file might still need them: ${messageOf(error)}`);
       },
     });
-    const groups = orphans.suspects((owner) => isAtOrBelow(fileOf(owner), this.#scope.prefix));
+    // A dry run only counts unfinished uploads here, so it need not read the heads of all large files.
+    const { prefix, dryRun } = this.#scope;
+    const groups = orphans.suspects(
+      (owner, row) => (!dryRun || orphans.mayBeUnfinished(row)) && isAtOrBelow(fileOf(owner), prefix),
+    );
     await forEach(groups, (group) => this.#collect(group, batch, { whileProposing: "wait" }));
     if (!this.#isStopped()) await batch.flush();
   }

@@ -4,8 +4,8 @@ import { ROOT } from "../../../core/base/path.ts";
 import { markerOf, unmarked } from "../../../core/base/register-name.ts";
 import { isKeeping } from "../../../core/cluster/retention/mirror-keep.ts";
 import { bucketOf } from "../../buckets/bucket-name.ts";
-import { type SizesByKind, unfinishedUploadBytes, usageOf } from "../../buckets/usage.ts";
-import type { FreedSpace, KeptSizes, Space, StoreSpace } from "../models/admin-model.ts";
+import { unfinishedUploadBytes, usageOf } from "../../buckets/usage.ts";
+import type { FreedSpace, Space, StoreSpace, UploadSpace } from "../models/admin-model.ts";
 import type { ConsoleRequest, Rights } from "../requests/call.ts";
 import { settingsOf } from "../requests/deletion-rules.ts";
 import { type Need, onFolder, onObject } from "../requests/needs.ts";
@@ -40,22 +40,18 @@ export async function spaceOf(request: ConsoleRequest, folder: string): Promise<
     if (reply.incomplete !== "") return { count: null };
     return {
       count: { objects: reply.files - (file ? 1 : 0), sizeBytes: reply.sizeBytes - (file?.sizeBytes ?? 0) },
-      ...(sizes && {
-        kept: { ...(await keptSizes(request, path, sizes)), hadVersioning: versioned.length > 0 },
-      }),
+      ...(sizes && { kept: { ...sizes, hadVersioning: versioned.length > 0 } }),
     };
   };
   return (await count().catch(ignoreFailure)) ?? { count: null };
 }
 
-async function keptSizes({ client }: ConsoleRequest, path: string, sizes: SizesByKind): Promise<KeptSizes> {
-  const { oldVersionBytes, trashBytes, movedBytes } = sizes;
-  const uploadBytes = (await unfinishedUploadBytes(client, path).catch(ignoreFailure)) ?? null;
-  return { oldVersionBytes, trashBytes, movedBytes, uploadBytes };
+/** This has a call of its own, because every DataNode scans its index of chunks for it. */
+export async function uploadSpace({ client }: ConsoleRequest, folder: string): Promise<UploadSpace> {
+  return { sizeBytes: await unfinishedUploadBytes(client, unmarked(folder)) };
 }
 
-export async function storeSpace(request: ConsoleRequest): Promise<StoreSpace> {
-  const { client } = request;
+export async function storeSpace({ client }: ConsoleRequest): Promise<StoreSpace> {
   const whole = await usageOf(client, ROOT).catch(ignoreFailure);
   if (whole?.reply.incomplete !== "") return { sizes: null, deletedBuckets: [] };
   const existing = new Set(await Array.fromAsync(client.list(ROOT), ({ path }) => path));
@@ -67,7 +63,7 @@ export async function storeSpace(request: ConsoleRequest): Promise<StoreSpace> {
     if (trashBytes > 0) deletedBuckets.push({ name: path.slice(1), sizeBytes: trashBytes });
     if (++counted === DELETED_BUCKETS_MAX) break;
   }
-  return { sizes: { ...whole.sizes, ...(await keptSizes(request, ROOT, whole.sizes)) }, deletedBuckets };
+  return { sizes: whole.sizes, deletedBuckets };
 }
 
 /**
@@ -83,6 +79,7 @@ export async function freeSpace(request: ConsoleRequest, name: string): Promise<
   if (!deletesPast && !kinds.uploads) throw new QdfsError("BAD_USAGE", "Choose what to delete.");
   if (isKeeping((await buckets.requireCurrent(name)).keep, client.timeMs()) && deletesPast)
     throw new QdfsError("WRONG_STATE", "Nothing was deleted, because --keep protects the past of this bucket.");
+  const uploadBytes = kinds.uploads ? await unfinishedUploadBytes(client, path) : null;
   const purged = await client.purge(path, { ...kinds, noWait: true, versioned: query.has("versioned") ? [path] : [] });
   const { skipped, absent, failures, waitingTombstones, movingPartitions, causes, lockedVersions } = purged;
   if (skipped.includes(path))
@@ -98,6 +95,6 @@ export async function freeSpace(request: ConsoleRequest, name: string): Promise<
     sizeBytes: purged.trashBytes + purged.oldVersionBytes,
     lockedVersions,
     ...(purged.movedBytes ? { movedBytes: purged.movedBytes } : {}),
-    ...(kinds.uploads && { abortedUploads: purged.abortedUploads }),
+    ...(kinds.uploads && { uploadBytes }),
   };
 }

@@ -1,35 +1,74 @@
-/** The web console's API calls for diagnostics: events, explained reads, scrubs and latencies. */
+/** The web console's API calls for diagnostics: events, explained operations, the files of a node, scrubs and quorums. */
 
+import type { Explanation } from "../../../client/admin/explain.ts";
 import type { Client } from "../../../client/client.ts";
-import { isOperatingFailure } from "../../../core/base/errors.ts";
+import { type ErrorCode, isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
 import { nodeNamed } from "../../../core/base/ids.ts";
+import { ROOT } from "../../../core/base/path.ts";
+import { formatDuration, formatSize } from "../../../core/base/units.ts";
+import { requireRoom } from "../../../core/cluster/capacity/room-verdict.ts";
+import { type QuorumEffects, quorumEffects } from "../../../core/views/quorum-effects.ts";
 import { responseTimes, timesAsSeenBy, timesWith } from "../../../core/views/response-times.ts";
 import type { ClusterEvent } from "../../../core/wire/generated/messages.ts";
 import { capital } from "../models/capital.ts";
-import type { AskedReplica, ExplainedRead, QuorumPlan, QuorumTimes, ResponseTimes, Scrub } from "../models/model.ts";
+import type {
+  AskedReplica,
+  Explained,
+  NodeFiles,
+  Quorum,
+  QuorumPreview,
+  QuorumTimes,
+  ResponseTimes,
+  Scrub,
+} from "../models/model.ts";
 
 /** How many of the newest events the web console shows. */
 const EVENTS_MAX = 200;
+const NODE_FILES_MAX = 50;
+/** The ways in which the cluster refuses a quorum. */
+const REFUSALS: readonly ErrorCode[] = ["BAD_QUORUM", "CLUSTER_WAITING", "STORAGE_FULL", "ACCESS_DENIED"];
 
 export async function events(client: Client): Promise<readonly ClusterEvent[]> {
   return (await client.events({ limit: EVENTS_MAX })).map((event) => ({ ...event, words: capital(event.words) }));
 }
 
-/** Reads a file, and reports how each replica answered. */
-export async function explain(client: Client, path: string): Promise<ExplainedRead> {
-  const { quorum, replicas, steps, read, failure } = await client.explain("get", path);
-  const told = replicas.map(
-    ({ node, answer = "", answeredMs = null }): AskedReplica => ({ node, elapsedMs: answeredMs, words: answer }),
-  );
+/** Does what `qdfs explain` does. The times of a put are those of probes, because nothing is written. */
+export async function explain(client: Client, operation: "get" | "put", path: string): Promise<Explained> {
+  const explanation = await client.explain(operation, path);
+  const { quorum, replicas, steps, read, failure } = explanation;
+  const told = replicas.map(({ node, answer, answeredMs = null, probeMs = null }): AskedReplica => {
+    if (answer !== undefined) return { node, elapsedMs: answeredMs, words: answer };
+    return { node, elapsedMs: probeMs, words: probeMs === null ? "does not answer" : "answers" };
+  });
   const arrival = ({ elapsedMs }: AskedReplica): number => elapsedMs ?? Number.MAX_VALUE;
   return {
-    need: quorum.r,
+    verdict: verdictOf(explanation),
+    failure: failure === undefined ? "" : `${capital(failure.message)}.`,
+    need: operation === "get" ? quorum.r : Math.max(quorum.r, quorum.w),
+    hasQuorum: failure === undefined || read !== undefined || failure.code === "NOT_FOUND",
     replicas: told.sort((a, b) => arrival(a) - arrival(b)),
     steps,
-    elapsedMs: read?.elapsedMs ?? null,
-    version: read?.version ?? 0,
-    sizeBytes: read?.sizeBytes ?? 0,
-    failure: failure?.message ?? "",
+  };
+}
+
+function verdictOf({ operation, read, failure }: Explanation): string {
+  if (operation === "put") return failure ? "A put would fail now." : "Enough replicas are ready for a put. Nothing was written.";
+  if (read === undefined) return "This get failed.";
+  const { version, sizeBytes, verifiedBytes, elapsedMs } = read;
+  if (failure) return `This get failed. Version ${version} is the newest, but its content could not be read.`;
+  const part = verifiedBytes === sizeBytes ? "all" : `only the first ${formatSize(verifiedBytes)}`;
+  return `This get took ${formatDuration(elapsedMs)}. It read and verified ${part} of version ${version} (${formatSize(sizeBytes)}).`;
+}
+
+/** A page of the files that a DataNode should hold, each with what that DataNode says about it. */
+export async function nodeFiles(client: Client, node: string, after: string): Promise<NodeFiles> {
+  const listing = client.list(ROOT, { recursive: true, node, after, limit: NODE_FILES_MAX + 1, allowIncomplete: true });
+  const listed = await Array.fromAsync(client.copiesOn(node, listing));
+  const page = listed.slice(0, NODE_FILES_MAX);
+  return {
+    entries: page.flatMap(({ path, sizeBytes, copy }) => (copy === undefined ? [] : [{ path, sizeBytes, copy }])),
+    next: (listed.length > page.length && page.at(-1)?.path) || "",
+    incomplete: listing.incomplete,
   };
 }
 
@@ -49,10 +88,25 @@ export async function scrubs(client: Client): Promise<readonly Scrub[]> {
   return found.flat();
 }
 
-/** Estimates what a quorum change would copy, with a dry run. */
-export async function planQuorum(client: Client, n: number, w: number, r: number): Promise<QuorumPlan> {
-  const { partitions, files, sizeBytes, aboutMs } = await client.setQuorum({ n, w, r, name: "custom", dryRun: true });
-  return { partitions, files, sizeBytes, aboutMs };
+/** Makes the checks of `qdfs quorum set --dry-run`, so that the page offers no command that would be refused. */
+export async function previewQuorum(client: Client, quorum: Quorum): Promise<QuorumPreview> {
+  const status = await client.status({ eventual: true });
+  const map = await client.refreshMap();
+  const current = quorumEffects(map, status);
+  const { n, w, r } = map.policy;
+  if (quorum.n === n && quorum.w === w && quorum.r === r) return { current };
+  const wanted = { ...quorum, name: "custom" };
+  let selected: QuorumEffects | undefined;
+  try {
+    const { files, sizeBytes, aboutMs } = await client.setQuorum({ ...wanted, dryRun: true });
+    selected = quorumEffects(map, status, wanted);
+    const warning = requireRoom(map, { ...map, policy: { ...map.policy, ...wanted } }, status.nodes, { onlyWarn: false });
+    return { current, selected, plan: { files, sizeBytes, aboutMs }, warning: warning && `${capital(warning.words)}.` };
+  } catch (error) {
+    if (!(error instanceof QdfsError && REFUSALS.includes(error.code))) throw error;
+    const sentences = [error.message, ...(error.details.hint ? [String(error.details.hint)] : [])];
+    return { current, selected, warning: sentences.map(capital).join(". ") };
+  }
 }
 
 /** The response times of all DataNodes, or, if `name` is not empty, those concerning that DataNode. */

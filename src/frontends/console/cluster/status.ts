@@ -13,6 +13,7 @@ import { lacksReplicas } from "../../../core/cluster/health/health.ts";
 import type { MirrorStatus } from "../../../core/cluster/health/mirror-status.ts";
 import { isReplica } from "../../../core/cluster/map/map.ts";
 import { isLeaderless } from "../../../core/cluster/map/supernodes.ts";
+import { formatPlace, machineName, nodeLabel, nodeLabelIn, placeOf } from "../../../core/cluster/membership/places.ts";
 import { byCause } from "../../../core/doctor/causes.ts";
 import { diagnose, isHealthy } from "../../../core/doctor/diagnose.ts";
 import { waysToGrow } from "../../../core/doctor/disk-advice.ts";
@@ -28,7 +29,7 @@ import { spareOf } from "../../../core/register/redundancy.ts";
 import { nodeRow } from "../../../core/views/cluster.ts";
 import { layoutOf } from "../../../core/views/layout-figures.ts";
 import { formatLeader, formatMayFail, formatSuperNodeState, superNodeRows } from "../../../core/views/supernodes.ts";
-import { NodeState } from "../../../core/wire/generated/messages.ts";
+import { type Node as MapNode, NodeState } from "../../../core/wire/generated/messages.ts";
 import { capital } from "../models/capital.ts";
 import type { Backup, Command, Copy, Mirror, Node, ShownFinding, Status, SuperNode } from "../models/model.ts";
 import { singleNodeFindings, singleNodeHeadline } from "./single-node.ts";
@@ -67,7 +68,7 @@ export function statusOf(examined: Observations): Status {
     backup,
     backedUpAtMs: status?.backedUpAtMs ?? null,
     findings: findings.map(shownFinding),
-    nodes: map.nodes.map(({ number }) => shownNode(observations, number, died.get(number))),
+    nodes: map.nodes.map((node) => shownNode(observations, node, died.get(node.number))),
     addition: shownCommand(addition),
     laterAdditions: laterAdditions.map(shownCommand),
     moves: status?.rebalance ?? null,
@@ -86,10 +87,11 @@ function capacityOf({ map, status }: Observations): Status["capacity"] {
 function shownForecast(observations: Observations): Status["forecast"] {
   const status = ledStatus(observations);
   if (status === undefined) return null;
-  return status.nodes.flatMap(({ node }) => {
+  return status.nodes.flatMap((report) => {
+    const { node } = report;
     const words = node.full ? "the disk is full" : alarmAbout(status, node.number, "full-soon")?.words[0];
     if (words === undefined) return [];
-    return status.nodes.length === 1 ? words : `${nodeName(node.number)}: ${words}`;
+    return status.nodes.length === 1 ? words : `${nodeLabel(report)}: ${words}`;
   });
 }
 
@@ -170,17 +172,23 @@ function shownStorage({ map, status }: Observations): Status["storage"] {
   if (!storage) return map.storage ? { severity: "note", code: formatCode(map.storage), words: "no SuperNode answers" } : null;
   const { unreadable, shardBytes, copyBytes, settled } = storage;
   const [code, thin] = [formatCode(storage), thinStripes(storage)];
-  if (unreadable > 0) return { severity: "critical", code, words: `${formatMany(unreadable, "chunk")} with too few shards` };
-  if (thin > 0) return { severity: "warning", code, words: `${formatMany(thin, "chunk")} short of shards` };
+  const work = settled ? undefined : formatStorageWork(storage);
+  if (unreadable > 0)
+    return { severity: "critical", code, work, words: `${formatMany(unreadable, "chunk")} with too few shards` };
+  if (thin > 0) return { severity: "warning", code, work, words: `${formatMany(thin, "chunk")} short of shards` };
   const bytes = `${formatSize(shardBytes)} in shards, ${formatSize(copyBytes)} in copies`;
-  return { severity: "note", code, words: settled ? bytes : `${bytes}; ${formatStorageWork(storage)}` };
+  return { severity: "note", code, work, words: settled ? bytes : `${bytes}; ${work}` };
 }
 
 function spareCopies({ map, status }: Observations, live: ReadonlySet<NodeNumber>): Status["spare"] {
   const { nodes, worst } = spareOf(map, live, status?.storage);
   const copies = (worst?.nodes ?? []).map((number): Copy => {
     const answers = live.has(number);
-    return { node: nodeName(number), state: answers ? "current" : "unreachable", words: answers ? "answers" : "does not answer" };
+    return {
+      node: nodeLabelIn(map, number),
+      state: answers ? "current" : "unreachable",
+      words: answers ? "answers" : "does not answer",
+    };
   });
   copies.sort((a, b) => a.state.localeCompare(b.state)); // those that answer first
   return { nodes, copies, need: Math.max(worst?.w ?? 0, worst?.r ?? 0) };
@@ -212,29 +220,32 @@ function shownCommand(line: string): Command {
   return { command, remark: capital(remark) };
 }
 
-function shownNode({ map, nodes, status }: Observations, number: NodeNumber, ifItDied: string | undefined): Node {
-  const name = nodeName(number);
+function shownNode({ map, nodes, status }: Observations, member: MapNode, ifItDied: string | undefined): Node {
+  const { number, zone } = member;
   const found = status?.nodes.find(({ node }) => node.number === number);
   const row = found && nodeRow(found);
   const server = nodes.get(number);
   const answers = server !== undefined && typeof server.answer !== "string";
   const silence = alarmAbout(status, number, "down", "suspect");
-  // Until a DataNode's first heartbeat, the SuperNode knows neither its disk usage nor its load.
-  const reported = row !== undefined && row.version !== "" ? row : undefined;
+  // Until a DataNode's first heartbeat, the SuperNode knows neither its disk usage nor its load. After its last, they are stale.
+  const reported = answers && row !== undefined && row.version !== "" ? row : undefined;
   return {
-    id: name,
+    id: nodeName(number),
     address: server?.address ?? "",
-    directory: found?.fileSystem?.dataDir ?? "",
-    zone: map.nodes.find((node) => node.number === number)?.zone ?? "",
+    machine: machineName(member),
+    place: formatPlace(found ?? placeOf(map, member)),
+    answers,
+    zone,
     severity: answers && silence === undefined ? "note" : "warning",
     state: silence?.words[0] ?? (answers ? (row?.state ?? "up") : "does not answer"),
-    opsPerSec: answers && reported ? reported.opsPerSec : null,
-    behind: answers && reported ? reported.catchingUp : null,
+    opsPerSec: reported?.opsPerSec ?? null,
+    behind: reported?.catchingUp ?? null,
     usedBytes: reported?.usedBytes ?? null,
     capacityBytes: found && reported ? canHoldBytes(found) : null,
     partitions: map.partitions.filter((configuration) => isReplica(configuration, number)).length,
+    assigned: row === undefined ? null : { files: row.files, sizeBytes: row.bytes },
     leads: row?.leads ?? null,
     ifItDied: ifItDied ?? null,
-    version: reported?.version ?? "",
+    version: row?.version ?? "",
   };
 }

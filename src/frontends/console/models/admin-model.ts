@@ -34,8 +34,11 @@ export interface KeptSizes {
   readonly oldVersionBytes: number;
   readonly trashBytes: number;
   readonly movedBytes: number;
-  /** The parts of open multipart uploads. Null if they cannot be counted. */
-  readonly uploadBytes: number | null;
+}
+
+/** The answer to `GET /api/upload-space`: what unfinished uploads take. Null if a DataNode cannot tell. */
+export interface UploadSpace {
+  readonly sizeBytes: number | null;
 }
 
 /** The answer to `GET /api/store-space`. */
@@ -52,8 +55,8 @@ export interface FreedSpace {
   readonly lockedVersions: number;
   /** Only if the old names of moved files had content. `sizeBytes` does not include it. */
   readonly movedBytes?: number;
-  /** Only if uploads were chosen. `sizeBytes` does not include them. */
-  readonly abortedUploads?: number;
+  /** Only if uploads were chosen. `sizeBytes` does not include them. Null if they could not be counted. */
+  readonly uploadBytes?: number | null;
 }
 
 /** The S3 actions that the view of one bucket offers. */

@@ -70,7 +70,13 @@ export interface Status {
   /** Partition counts. `short` counts those with an unavailable replica. */
   readonly partitions: { readonly all: number; readonly short: number };
   /** The erasure code, as in `4+2`, and the progress of encoding. Null if there is no code and no shard. */
-  readonly storage: { readonly severity: Severity; readonly code: string; readonly words: string } | null;
+  readonly storage: {
+    readonly severity: Severity;
+    readonly code: string;
+    readonly words: string;
+    /** What is left to convert or to rebuild. Absent if everything is stored as it should be. */
+    readonly work?: string;
+  } | null;
   readonly stored: { readonly files: number; readonly sizeBytes: number } | null;
   readonly capacity: Capacity | null;
   /** A sentence for each DataNode whose disk is full, or will be within 30 days. */
@@ -142,8 +148,10 @@ export interface Node {
   /** The node's name, such as `dn-3`. */
   readonly id: string;
   readonly address: string;
-  /** Where it stores its data. Empty if that is unknown. */
-  readonly directory: string;
+  readonly machine: string;
+  /** Its machine and the path of its disk, as in `nas2:/mnt/disk3`, as far as they are known. */
+  readonly place: string;
+  readonly answers: boolean;
   readonly zone: string;
   readonly severity: Severity;
   /** As in `up` or `no heartbeat for 6 min`. */
@@ -155,6 +163,8 @@ export interface Node {
   /** How many bytes the node can store. */
   readonly capacityBytes: number | null;
   readonly partitions: number;
+  /** The files that it should hold. */
+  readonly assigned: { readonly files: number; readonly sizeBytes: number } | null;
   /** The number of partitions whose writes the node coordinates. */
   readonly leads: number | null;
   /** What would become unavailable or be lost if the node failed. Null if it already does not answer. */
@@ -247,19 +257,27 @@ export interface FileVersion {
   readonly checksum: string;
 }
 
-/** The answer to `GET /api/explain`: how a read went. The read is made just for this call. */
-export interface ExplainedRead {
+/** The answer to `GET /api/explain`: how a get went that was made just for this call, or how a put would go. */
+export interface Explained {
+  /** One or two sentences with the outcome. */
+  readonly verdict: string;
+  /** Why the get failed, or the put would. Empty if it did not. */
+  readonly failure: string;
   /** How many replicas must answer. */
   readonly need: number;
+  readonly hasQuorum: boolean;
   readonly replicas: readonly AskedReplica[];
-  /** What happened, one sentence each. */
+  /** What happens, one sentence each. */
   readonly steps: readonly string[];
-  /** The duration of the read, or null if it failed. */
-  readonly elapsedMs: number | null;
-  readonly version: number;
-  readonly sizeBytes: number;
-  /** Why the read failed. Empty if it succeeded. */
-  readonly failure: string;
+}
+
+/** The answer to `GET /api/node-files`: a part of the files that a DataNode should hold, as `qdfs ls -r --node` lists them. */
+export interface NodeFiles extends Omit<Folder, "entries"> {
+  readonly entries: readonly {
+    readonly path: string;
+    readonly sizeBytes: number;
+    readonly copy: "current" | "behind" | "absent" | "unknown";
+  }[];
 }
 
 export interface AskedReplica {
@@ -280,12 +298,22 @@ export interface Scrub {
   readonly repaired: number;
 }
 
-/** The answer to `GET /api/quorum`: what a change of the quorum would take. */
-export interface QuorumPlan {
-  readonly partitions: number;
-  readonly files: number;
-  readonly sizeBytes: number;
-  readonly aboutMs: number;
+/** The answer to `GET /api/quorum`: what `qdfs quorum set --dry-run` says. For the current quorum, it has only `current`. */
+export interface QuorumPreview {
+  readonly current: QuorumEffects;
+  /** Absent if the cluster cannot have that quorum. */
+  readonly selected?: QuorumEffects;
+  /** What the change would take. Absent if the command would be refused. */
+  readonly plan?: { readonly files: number; readonly sizeBytes: number; readonly aboutMs: number };
+  /** The command's warning, or why it would be refused. */
+  readonly warning?: string;
+}
+
+/** See src/core/views/quorum-effects.ts. */
+export interface QuorumEffects {
+  readonly readsTolerate: number;
+  readonly writesTolerate: number;
+  readonly diskBytes: number | null;
 }
 
 /**

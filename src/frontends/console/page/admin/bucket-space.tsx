@@ -2,37 +2,53 @@
 import { useState } from "preact/hooks";
 import { andList } from "../../../../core/base/text.ts";
 import { formatMany, formatSize } from "../../../../core/base/units.ts";
-import type { FreedSpace, KeptSizes, Space, StoreSpace } from "../../models/admin-model.ts";
+import type { FreedSpace, KeptSizes, Space, StoreSpace, UploadSpace } from "../../models/admin-model.ts";
 import type { MeasuredBucket } from "../../models/model.ts";
 import { Confirmation } from "../common/dialog.tsx";
+import { Loaded } from "../common/loaded.tsx";
 import { Failure, useNotice } from "../common/notice.tsx";
 import { routeOf } from "../common/routes.ts";
-import { ask, post, useAnswer } from "../common/server.ts";
+import { ask, post, type QueryState, type Reading, useAnswer } from "../common/server.ts";
 import { useSession } from "../common/session.ts";
+import { formatUploads } from "../common/upload-space.ts";
 
 export function SpaceSection({ bucket, onChange }: { readonly bucket: MeasuredBucket; readonly onChange: () => void }) {
   const { name, quotaBytes, usedBytes } = bucket;
-  const { answer, failure, again } = useAnswer(name, () => ask<Space>("space", { path: `/${name}` }));
+  const space = useAnswer(name, () => ask<Space>("space", { path: `/${name}` }));
   const { isOperator } = useSession();
+  const uploads = useUploads(`/${name}`, isOperator);
   const [isOpen, setOpen] = useState(false);
   const [notice, say] = useNotice();
-  const { count, kept } = answer ?? {};
+  const kept = space.answer?.kept;
+  const hasUploads = uploads.answer?.sizeBytes !== 0;
   const free = async (kinds: readonly string[]): Promise<void> => {
     const query = { name, ...Object.fromEntries(kinds.map((kind) => [kind, ""])) };
-    const { sizeBytes, movedBytes, lockedVersions, abortedUploads } = await post<FreedSpace>("free-space", query).finally(again);
+    const { sizeBytes, movedBytes, lockedVersions, uploadBytes } = await post<FreedSpace>("free-space", query).finally(() => {
+      space.again();
+      uploads.again();
+    });
     onChange();
     const deleted = [
-      ...(sizeBytes > 0 || !(movedBytes || abortedUploads) ? [formatSize(sizeBytes)] : []),
+      ...(sizeBytes > 0 || (!movedBytes && uploadBytes === undefined) ? [formatSize(sizeBytes)] : []),
       ...(movedBytes ? [`the old names of moved files (${formatSize(movedBytes)})`] : []),
-      ...(abortedUploads ? [formatMany(abortedUploads, "unfinished upload")] : []),
+      ...(uploadBytes === undefined
+        ? []
+        : [`the unfinished uploads${uploadBytes === null ? "" : ` (${formatSize(uploadBytes)})`}`]),
     ];
     const locked = lockedVersions > 0 ? ` Object lock protects ${formatMany(lockedVersions, "version")}.` : "";
     say(`Deleted ${andList(deleted)}.${locked}`);
   };
   return (
     <section class="space" aria-label="Space">
-      <Failure>{failure ?? (count === null ? "The bucket cannot be counted at the moment." : undefined)}</Failure>
-      {count && <Sizes currentBytes={count.sizeBytes} kept={kept} />}
+      <Loaded from={space} doing="Counting">
+        {({ count, kept }) =>
+          count === null ? (
+            <Failure>The bucket cannot be counted at the moment.</Failure>
+          ) : (
+            <Sizes currentBytes={count.sizeBytes} kept={kept} uploads={isOperator ? uploads : undefined} />
+          )
+        }
+      </Loaded>
       {quotaBytes && usedBytes !== null ? (
         <p>
           The quota counts {formatSize(usedBytes)} of {formatSize(quotaBytes)}.
@@ -43,52 +59,68 @@ export function SpaceSection({ bucket, onChange }: { readonly bucket: MeasuredBu
           <a class="button" href={routeOf("trash", `/${name}`)}>
             Open the trash
           </a>
-          {isOperator && kept.oldVersionBytes + kept.trashBytes + kept.movedBytes + (kept.uploadBytes ?? 1) > 0 && (
+          {isOperator && (hasUploads || kept.oldVersionBytes + kept.trashBytes + kept.movedBytes > 0) && (
             <button type="button" class="destructive" aria-haspopup="dialog" onClick={() => setOpen(true)}>
               Free space
             </button>
           )}
         </div>
       )}
-      {isOpen && kept && <FreeDialog name={name} kept={kept} onConfirm={free} onClose={() => setOpen(false)} />}
+      {isOpen && kept && <FreeDialog name={name} kept={kept} uploads={uploads} onConfirm={free} onClose={() => setOpen(false)} />}
       {notice}
     </section>
   );
 }
 
+/** Only operators can count unfinished uploads. For others, no request is sent. */
+function useUploads(path: string, isOperator: boolean): QueryState<UploadSpace> {
+  return useAnswer(path, async () => (isOperator ? await ask<UploadSpace>("upload-space", { path }) : { sizeBytes: null }));
+}
+
 /** The figures of the whole store, for operators. */
 export function WholeStoreSpace() {
-  const { answer, failure } = useAnswer("store-space", () => ask<StoreSpace>("store-space"));
-  const { sizes, deletedBuckets = [] } = answer ?? {};
+  const space = useAnswer("store-space", () => ask<StoreSpace>("store-space"));
+  const uploads = useUploads("/", true);
   return (
     <section class="space">
       <h2>The whole store</h2>
-      <Failure>{failure}</Failure>
-      {sizes === null && <p class="soft">The whole store cannot be counted at the moment, or not with your token.</p>}
-      {sizes && <Sizes currentBytes={sizes.currentBytes} kept={sizes} />}
-      {deletedBuckets.length > 0 && (
-        <p>
-          The trash includes the files of deleted buckets:
-          {deletedBuckets.map(({ name, sizeBytes }, at) => (
-            <span key={name}>
-              {at > 0 && ","} <a href={routeOf("trash", `/${name}`)}>{name}</a> ({formatSize(sizeBytes)})
-            </span>
-          ))}
-          .
-        </p>
-      )}
+      <Loaded from={space} doing="Counting">
+        {({ sizes, deletedBuckets }) => (
+          <>
+            {sizes === null && <p class="soft">The whole store cannot be counted at the moment, or not with your token.</p>}
+            {sizes && <Sizes currentBytes={sizes.currentBytes} kept={sizes} uploads={uploads} />}
+            {deletedBuckets.length > 0 && (
+              <p>
+                The trash includes the files of deleted buckets:
+                {deletedBuckets.map(({ name, sizeBytes }, at) => (
+                  <span key={name}>
+                    {at > 0 && ","} <a href={routeOf("trash", `/${name}`)}>{name}</a> ({formatSize(sizeBytes)})
+                  </span>
+                ))}
+                .
+              </p>
+            )}
+          </>
+        )}
+      </Loaded>
     </section>
   );
 }
 
-function Sizes({ currentBytes, kept }: { readonly currentBytes: number; readonly kept: KeptSizes | undefined }) {
+interface SizesProps {
+  readonly currentBytes: number;
+  readonly kept: KeptSizes | undefined;
+  readonly uploads: Reading<UploadSpace> | undefined;
+}
+
+function Sizes({ currentBytes, kept, uploads }: SizesProps) {
   return (
     <>
       <dl class="facts">
-        <Size label="Current files" sizeBytes={currentBytes} />
-        {kept && <Size label="Old versions" sizeBytes={kept.oldVersionBytes} />}
-        {kept && <Size label="Trash" sizeBytes={kept.trashBytes} />}
-        {kept && <Size label="Unfinished uploads" sizeBytes={kept.uploadBytes} />}
+        <Size label="Current files">{formatSize(currentBytes)}</Size>
+        {kept && <Size label="Old versions">{formatSize(kept.oldVersionBytes)}</Size>}
+        {kept && <Size label="Trash">{formatSize(kept.trashBytes)}</Size>}
+        {uploads && <Size label="Unfinished uploads">{formatUploads(uploads)}</Size>}
       </dl>
       {kept?.movedBytes ? (
         <p class="soft">The old names of moved files also keep {formatSize(kept.movedBytes)}, shared with their new names.</p>
@@ -97,11 +129,11 @@ function Sizes({ currentBytes, kept }: { readonly currentBytes: number; readonly
   );
 }
 
-function Size({ label, sizeBytes }: { readonly label: string; readonly sizeBytes: number | null }) {
+function Size({ label, children }: { readonly label: string; readonly children: string }) {
   return (
     <div>
       <dt>{label}</dt>
-      <dd>{sizeBytes === null ? "unknown" : formatSize(sizeBytes)}</dd>
+      <dd>{children}</dd>
     </div>
   );
 }
@@ -109,11 +141,12 @@ function Size({ label, sizeBytes }: { readonly label: string; readonly sizeBytes
 interface FreeProps {
   readonly name: string;
   readonly kept: NonNullable<Space["kept"]>;
+  readonly uploads: Reading<UploadSpace>;
   readonly onConfirm: (kinds: readonly string[]) => Promise<void>;
   readonly onClose: () => void;
 }
 
-function FreeDialog({ name, kept, onConfirm, onClose }: FreeProps) {
+function FreeDialog({ name, kept, uploads, onConfirm, onClose }: FreeProps) {
   const [kinds, setKinds] = useState<readonly string[]>(["versions", "trash"]);
   const box = (kind: string, label: string) => (
     <label class="check">
@@ -137,7 +170,8 @@ function FreeDialog({ name, kept, onConfirm, onClose }: FreeProps) {
       {box("versions", `Old versions (${formatSize(kept.oldVersionBytes)}), and the old names of moved files`)}
       {box("trash", `The trash (${formatSize(kept.trashBytes)}): deleted files with all their versions`)}
       {kept.hadVersioning && box("versioned", "Delete them although versioning keeps them")}
-      {kept.uploadBytes !== 0 && box("uploads", "Unfinished uploads. Those that are still running fail")}
+      {uploads.answer?.sizeBytes !== 0 &&
+        box("uploads", `Unfinished uploads (${formatUploads(uploads)}). Those that are still running fail`)}
     </Confirmation>
   );
 }

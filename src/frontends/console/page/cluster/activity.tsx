@@ -1,11 +1,16 @@
 import { useState } from "preact/hooks";
+import { nodeName } from "../../../../core/base/ids.ts";
+import { andList } from "../../../../core/base/text.ts";
 import { formatCount, formatDuration, formatMany, formatSize } from "../../../../core/base/units.ts";
 import { badCopies } from "../../../../core/views/copies.ts";
 import type { ClusterEvent } from "../../../../core/wire/generated/messages.ts";
-import type { Moves, Node, Scrub, Severity, Status } from "../../models/model.ts";
+import type { Moves, Scrub, Severity, Status } from "../../models/model.ts";
+import { Loaded } from "../common/loaded.tsx";
+import { Failure } from "../common/notice.tsx";
 import { Gauge, Mark } from "../common/parts.tsx";
 import { ask, useAnswer } from "../common/server.ts";
 import { dayOf, timeOfDay, when } from "../common/times.ts";
+import { type Group, groupsOf, placeOf } from "./node-name.tsx";
 import { isSingleNode } from "./overview.tsx";
 
 const AGAIN_MS = 5_000;
@@ -20,11 +25,8 @@ interface Job {
 }
 
 export function Activity({ status }: { readonly status: Status }) {
-  const { moves, nodes } = status;
   const scrubs = useAnswer("scrubs", () => ask<readonly Scrub[]>("scrubs"), AGAIN_MS);
   const events = useAnswer("events", () => ask<readonly ClusterEvent[]>("events"), AGAIN_MS);
-  const shown = isSingleNode(status) ? forSingleNode(events.answer ?? []) : (events.answer ?? []);
-  const jobs = jobsOf(moves, nodes, scrubs.answer ?? []);
   return (
     <>
       <header>
@@ -32,28 +34,58 @@ export function Activity({ status }: { readonly status: Status }) {
       </header>
       <section>
         <h2>Running</h2>
-        {jobs.length === 0 && <p class="soft">No background work is running.</p>}
-        <ul>
-          {jobs.map(({ title, words, done }) => (
-            <li class="job" key={title}>
-              <div>
-                <h3>{title}</h3>
-                <p>{words}</p>
-              </div>
-              {done !== undefined && (
-                <div>
-                  <Gauge done={done} />
-                  <p>{Math.floor(done * 100)} %</p>
-                </div>
-              )}
-            </li>
-          ))}
-        </ul>
+        <Loaded from={scrubs}>{(list) => <Running status={status} scrubs={list} />}</Loaded>
       </section>
-      <Verified scrubs={scrubs.answer ?? []} />
-      {events.failure === undefined ? <Events events={shown} /> : <p class="banner warning">{events.failure}</p>}
+      {scrubs.answer && <Verified status={status} scrubs={scrubs.answer} />}
+      <Loaded from={events}>
+        {(list) => <Events status={status} events={isSingleNode(status) ? forSingleNode(list) : list} />}
+      </Loaded>
     </>
   );
+}
+
+interface ScrubsProps {
+  readonly status: Status;
+  readonly scrubs: readonly Scrub[];
+}
+
+function Running({ status, scrubs }: ScrubsProps) {
+  const jobs = jobsOf(status, scrubs);
+  const silent = groupsOf(status.nodes).filter(([{ id }]) => !scrubs.some(({ node }) => node === id));
+  const unknown = [
+    ...(status.stored === null ? ["No SuperNode answers, so rebalancing and conversions are unknown."] : []),
+    ...(silent.length > 0 ? [`The scrubs of ${andList(silent.map(formatGroup))} are unknown.`] : []),
+  ];
+  return (
+    <>
+      {jobs.length + unknown.length === 0 && <p class="soft">No background work is running.</p>}
+      <ul hidden={jobs.length === 0}>
+        {jobs.map(({ title, words, done }) => (
+          <li class="job" key={title}>
+            <div>
+              <h3>{title}</h3>
+              <p>{words}</p>
+            </div>
+            {done !== undefined && (
+              <div>
+                <Gauge done={done} />
+                <p>{Math.floor(done * 100)} %</p>
+              </div>
+            )}
+          </li>
+        ))}
+      </ul>
+      <Failure>{unknown.join(" ") || undefined}</Failure>
+    </>
+  );
+}
+
+function formatGroup([{ id, place, machine }, ...others]: Group): string {
+  return others.length > 0 ? `the machine ${machine}` : labelOf(id, place);
+}
+
+function labelOf(id: string, place: string): string {
+  return place === "" ? id : `${id} (${place})`;
 }
 
 function forSingleNode(events: readonly ClusterEvent[]): readonly ClusterEvent[] {
@@ -64,32 +96,35 @@ function forSingleNode(events: readonly ClusterEvent[]): readonly ClusterEvent[]
 }
 
 /** The background jobs that are running now. */
-function jobsOf(moves: Moves | null, nodes: readonly Node[], scrubs: readonly Scrub[]): readonly Job[] {
+function jobsOf(status: Status, scrubs: readonly Scrub[]): readonly Job[] {
+  const { moves, nodes, quorum, storage } = status;
   const late = nodes.filter(({ behind }) => behind !== null && behind > 0);
   return [
-    ...late.map(({ id, behind }) => ({
-      title: `${id} is catching up`,
+    ...late.map(({ id, place, behind }) => ({
+      title: `${labelOf(id, place)} is catching up`,
       words: `${formatMany(behind ?? 0, "change")} to compare with its peers`,
     })),
-    ...(moves === null ? [] : [moving(moves)]),
+    ...(moves === null ? [] : [moving(moves, quorum)]),
+    ...(storage?.work === undefined ? [] : [{ title: `Storing large files as ${storage.code}`, words: storage.work }]),
     ...scrubs
       .filter(({ isRunning }) => isRunning)
       .map(({ node, sizeBytes, sizeBytesTotal, found, repaired }) => ({
-        title: `${node} is scrubbing its disk`,
+        title: `${labelOf(node, placeOf(status, node))} is scrubbing its disk`,
         words: `${formatSize(sizeBytes)} of ${formatSize(sizeBytesTotal)}; ${formatFound(found, repaired)}`,
         done: sizeBytesTotal === 0 ? 1 : sizeBytes / sizeBytesTotal,
       })),
   ];
 }
 
-function moving({ moving, waiting, moved, sizeBytes, waitsFor, copied = 0, remainingMs = 0 }: Moves): Job {
+function moving(moves: Moves, { n, w, r, sinceMs }: Status["quorum"]): Job {
+  const { moving, waiting, moved, sizeBytes, waitsFor, copied = 0, remainingMs = 0 } = moves;
   const all = moving + waiting + moved;
   const parts = [
     `${formatSize(sizeBytes)} copied`,
     ...(remainingMs > 0 ? [`about ${formatDuration(Math.ceil(remainingMs / 1_000) * 1_000)} to go`] : []),
   ];
   return {
-    title: "Rebalancing files between the nodes",
+    title: sinceMs === null ? `Changing the quorum to n=${n},w=${w},r=${r}` : "Rebalancing files between the nodes",
     words: [...parts, ...waitsFor].join("; "),
     done: all === 0 ? 0 : Math.max(moved, copied) / all,
   };
@@ -100,7 +135,7 @@ function formatFound(found: number, repaired: number): string {
 }
 
 /** The result of each DataNode's last complete scrub. Nodes without a finding share a line. */
-function Verified({ scrubs }: { readonly scrubs: readonly Scrub[] }) {
+function Verified({ status, scrubs }: ScrubsProps) {
   const done = scrubs.filter(({ finishedAtMs }) => finishedAtMs > 0);
   if (done.length === 0) return null;
   const clean = done.filter(({ found }) => found === 0);
@@ -121,7 +156,7 @@ function Verified({ scrubs }: { readonly scrubs: readonly Scrub[] }) {
           .map(({ node, finishedAtMs, found, repaired }) => (
             <li key={node}>
               <span>
-                {node}: {formatFound(found, repaired)}
+                {labelOf(node, placeOf(status, node))}: {formatFound(found, repaired)}
               </span>
               <small>{when(finishedAtMs)}</small>
             </li>
@@ -133,7 +168,7 @@ function Verified({ scrubs }: { readonly scrubs: readonly Scrub[] }) {
 
 const SHOWN = { all: "All events", warnings: "Warnings" };
 
-function Events({ events }: { readonly events: readonly ClusterEvent[] }) {
+function Events({ status, events }: { readonly status: Status; readonly events: readonly ClusterEvent[] }) {
   const [shown, show] = useState("all");
   const wanted = events.filter(({ severity }) => shown === "all" || severity !== "note").toReversed();
   const days = Map.groupBy(wanted, ({ atMs }) => dayOf(atMs));
@@ -154,11 +189,13 @@ function Events({ events }: { readonly events: readonly ClusterEvent[] }) {
         <section key={day}>
           <h3>{day}</h3>
           <ol class="events">
-            {ofDay.map(({ serial, atMs, severity, words }) => (
+            {ofDay.map(({ serial, atMs, severity, words, node }) => (
               <li key={serial}>
                 <time class="soft">{timeOfDay(atMs)}</time>
                 {isSevere(severity) ? <Mark severity={severity} /> : <span />}
-                <span>{words}</span>
+                <span>
+                  {words} {node !== 0 && <small class="soft">{placeOf(status, nodeName(node))}</small>}
+                </span>
               </li>
             ))}
           </ol>

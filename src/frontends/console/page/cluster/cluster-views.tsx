@@ -8,8 +8,8 @@ import { QuorumView } from "./quorum.tsx";
 
 export function ClusterView({ status, view, about }: ViewProps) {
   if (status === undefined) return <h1>Only the root key may see this.</h1>;
-  if (view === "explain") return <Explain path={unmarked(`/${about}`)} key={about} />;
+  if (view === "explain") return <Explain status={status} path={unmarked(`/${about}`)} key={about} />;
   if (view === "activity") return <Activity status={status} />;
   if (view === "quorum") return <QuorumView status={status} />;
-  return about === "" ? <Nodes status={status} /> : <OneNode status={status} id={about} />;
+  return about === "" ? <Nodes status={status} /> : <OneNode status={status} id={about} key={about} />;
 }

@@ -1,55 +1,69 @@
+import { useState } from "preact/hooks";
 import { shellCommand } from "../../../../core/base/shell.ts";
-import { formatDuration, formatSize } from "../../../../core/base/units.ts";
-import type { ExplainedRead } from "../../models/model.ts";
+import type { Explained, Status } from "../../models/model.ts";
+import { Loaded } from "../common/loaded.tsx";
+import { Failure } from "../common/notice.tsx";
 import { Command } from "../common/parts.tsx";
 import { routeOf } from "../common/routes.ts";
 import { ask, useAnswer } from "../common/server.ts";
+import { placeOf } from "./node-name.tsx";
 import { Race } from "./race.tsx";
 
-/** Reads a file, and shows when each replica answered and which steps the read took. */
-export function Explain({ path }: { readonly path: string }) {
-  const { answer, failure, again } = useAnswer(path, () => ask<ExplainedRead>("explain", { path }));
+/** Follows a get or a put of a file, and shows when each replica answered and which steps the operation takes. */
+export function Explain({ status, path }: { readonly status: Status; readonly path: string }) {
+  const [{ operation, runs }, setRun] = useState({ operation: "get", runs: 0 });
+  const run = (next: string): void => setRun({ operation: next, runs: runs + 1 });
+  const explained = useAnswer(`${runs}`, () => ask<Explained>("explain", { path, [operation]: "" }));
   return (
     <>
       <header>
         <nav aria-label="Breadcrumb">
           <a href={routeOf("file", path)}>{path}</a>
         </nav>
-        <h1>{failure ?? (answer === undefined ? "Reading the file …" : sentenceAbout(answer))}</h1>
+        <h1>Explain</h1>
+        <div class="row">
+          {["get", "put"].map((one) => (
+            <button type="button" key={one} aria-pressed={one === operation} onClick={() => run(one)}>
+              A {one}
+            </button>
+          ))}
+          <button type="button" class="bare" onClick={() => run(operation)}>
+            Run again
+          </button>
+        </div>
       </header>
-      {answer !== undefined && (
-        <>
-          <section>
-            <Race
-              runners={answer.replicas.map(({ node, elapsedMs, words }) => ({ name: node, ms: elapsedMs, words }))}
-              need={answer.need}
-              done={`Quorum of ${answer.need} reached`}
-            />
-            <div>
-              <button type="button" onClick={again}>
-                Read again
-              </button>
-            </div>
-          </section>
-          <section>
-            <h2>Steps</h2>
-            <ol class="steps">
-              {answer.steps.map((step) => (
-                <li key={step}>{step}</li>
-              ))}
-            </ol>
-          </section>
-        </>
-      )}
+      <Loaded from={explained} doing={operation === "get" ? "Reading the file" : "Asking the replicas"}>
+        {({ verdict, failure, replicas, need, hasQuorum, steps }) => (
+          <>
+            <section>
+              <h2>{verdict}</h2>
+              <Failure>{failure || undefined}</Failure>
+              <Race
+                runners={replicas.map(({ node, elapsedMs, words }) => ({
+                  name: node,
+                  place: placeOf(status, node),
+                  ms: elapsedMs,
+                  words,
+                }))}
+                need={need}
+                done={hasQuorum ? `Quorum of ${need} reached` : undefined}
+              />
+            </section>
+            <section>
+              <h2>Steps</h2>
+              <ol class="steps">
+                {steps.map((step) => (
+                  <li key={step}>{step}</li>
+                ))}
+              </ol>
+            </section>
+          </>
+        )}
+      </Loaded>
       <section>
         <h2>Equivalent command</h2>
-        <Command>{shellCommand`qdfs explain get ${path}`}</Command>
+        <Command>{shellCommand`qdfs explain ${operation} ${path}`}</Command>
       </section>
     </>
   );
-}
-
-function sentenceAbout({ elapsedMs, failure, version, sizeBytes }: ExplainedRead): string {
-  if (elapsedMs === null) return `This read failed: ${failure}.`;
-  return `This read took ${formatDuration(elapsedMs)}. Version ${version}, ${formatSize(sizeBytes)}, is certain to be the newest.`;
 }

@@ -1,16 +1,26 @@
 import { shellCommand } from "../../../../core/base/shell.ts";
-import { formatCount, formatDuration, formatMany, formatShareOfFiles } from "../../../../core/base/units.ts";
+import {
+  formatCount,
+  formatDuration,
+  formatFiles,
+  formatMany,
+  formatShareOfFiles,
+  formatSize,
+} from "../../../../core/base/units.ts";
 import type { Node, ResponseTimes, Status, SuperNode } from "../../models/model.ts";
+import { Loaded } from "../common/loaded.tsx";
 import { Command, Disk, State } from "../common/parts.tsx";
-import { ask, useAnswer } from "../common/server.ts";
+import { ask, type Reading, useAnswer } from "../common/server.ts";
+import { NodeFileList } from "./node-files.tsx";
+import { type Group, groupsOf, NodeName, NodeNames } from "./node-name.tsx";
 import { formatBehind, isSingleNode } from "./overview.tsx";
 import { Plots } from "./plots.tsx";
 
 const AGAIN_MS = 5_000;
 
 /** Each node's response times as most of its peers see them. With `node`: how quickly that node answers each peer. */
-function useResponseTimes(node = ""): readonly ResponseTimes[] {
-  return useAnswer(node, () => ask<readonly ResponseTimes[]>("response-times", { node }), AGAIN_MS).answer ?? [];
+function useResponseTimes(node = ""): Reading<readonly ResponseTimes[]> {
+  return useAnswer(node, () => ask<readonly ResponseTimes[]>("response-times", { node }), AGAIN_MS);
 }
 
 function milliseconds(ms: number | null | undefined): string {
@@ -21,7 +31,40 @@ export function Nodes({ status }: { readonly status: Status }) {
   const { nodes, addition, laterAdditions } = status;
   const hasPeers = !isSingleNode(status);
   const hasZones = nodes.some(({ zone }) => zone !== "");
-  const times = new Map(useResponseTimes().map((one) => [one.node, one]));
+  const times = useResponseTimes().answer;
+  const storeMs = ({ id, answers }: Node) => (answers ? times?.find(({ node }) => node === id)?.storeMs : null);
+  const machineRow = (group: Group) => (
+    <tr key={group[0].id}>
+      <td>
+        <strong>{group[0].machine}</strong>
+      </td>
+      <td>
+        <State severity="warning">no disk answers</State>
+      </td>
+      <td colSpan={4 + Number(hasZones) + 2 * Number(hasPeers)}>
+        <NodeNames status={status} nodes={group} />
+      </td>
+    </tr>
+  );
+  const nodeRow = (node: Node) => (
+    <tr key={node.id}>
+      <td>
+        <NodeName status={status} id={node.id} />
+      </td>
+      <td>
+        <State severity={node.severity}>{node.state}</State>
+      </td>
+      <td class="wide">{node.address}</td>
+      {hasZones && <td class="wide">{node.zone}</td>}
+      <td class="number wide">{node.opsPerSec === null ? "unknown" : formatCount(Math.round(node.opsPerSec))}</td>
+      {hasPeers && <td class="number">{milliseconds(storeMs(node))}</td>}
+      {hasPeers && <td class="number wide">{node.behind === null ? "unknown" : formatMany(node.behind, "change")}</td>}
+      <td class="wide">
+        <Disk {...node} />
+      </td>
+      <td>{node.ifItDied}</td>
+    </tr>
+  );
   return (
     <>
       <header>
@@ -31,41 +74,18 @@ export function Nodes({ status }: { readonly status: Status }) {
         <table>
           <thead>
             <tr>
-              <th>Node</th>
+              <th>Node and disk</th>
               <th>State</th>
-              <th class="wide">Address and directory</th>
+              <th class="wide">Address</th>
               {hasZones && <th class="wide">Zone</th>}
               <th class="number wide">Operations/s</th>
               {hasPeers && <th class="number">Write latency</th>}
               {hasPeers && <th class="number wide">Replication lag</th>}
-              <th class="wide">Disk</th>
+              <th class="wide">Space</th>
               <th>Impact if it fails</th>
             </tr>
           </thead>
-          <tbody>
-            {nodes.map((node) => (
-              <tr key={node.id}>
-                <td>
-                  <a href={`#/nodes/${node.id}`}>{node.id}</a>
-                </td>
-                <td>
-                  <State severity={node.severity}>{node.state}</State>
-                </td>
-                <td class="wide place">
-                  {node.address}
-                  <small>{node.directory}</small>
-                </td>
-                {hasZones && <td class="wide">{node.zone}</td>}
-                <td class="number wide">{node.opsPerSec === null ? "" : formatCount(Math.round(node.opsPerSec))}</td>
-                {hasPeers && <td class="number">{milliseconds(times.get(node.id)?.storeMs)}</td>}
-                {hasPeers && <td class="number wide">{node.behind === null ? "unknown" : formatMany(node.behind, "change")}</td>}
-                <td class="wide">
-                  <Disk {...node} />
-                </td>
-                <td>{node.ifItDied}</td>
-              </tr>
-            ))}
-          </tbody>
+          <tbody>{groupsOf(nodes).map((group) => (group.length > 1 ? machineRow(group) : nodeRow(group[0])))}</tbody>
         </table>
       </div>
       {hasPeers && <SuperNodes list={status.superNodeList} />}
@@ -122,7 +142,7 @@ export function OneNode({ status, id }: { readonly status: Status; readonly id: 
         <h1>There is no {id} in this cluster.</h1>
       </header>
     );
-  const { partitions, leads, behind, ifItDied, severity, state, address, version } = node;
+  const { assigned, leads, behind, ifItDied, severity, state, address, version } = node;
   const hasPeers = !isSingleNode(status);
   const shareOfFiles = (count: number): string => formatShareOfFiles(count, status.partitions.all);
   return (
@@ -135,7 +155,7 @@ export function OneNode({ status, id }: { readonly status: Status; readonly id: 
           <h1>{id}</h1>
           <State severity={severity}>{state}</State>
         </div>
-        <p class="soft place">{[address, node.directory, node.zone, version && `qdfs ${version}`].filter(Boolean).join(", ")}</p>
+        <p class="soft place">{[node.place, address, node.zone, version && `qdfs ${version}`].filter(Boolean).join(", ")}</p>
       </header>
       <dl class="facts">
         <div>
@@ -145,15 +165,13 @@ export function OneNode({ status, id }: { readonly status: Status; readonly id: 
             {hasPeers && <small>in addition to current failures</small>}
           </dd>
         </div>
-        {hasPeers && (
-          <div>
-            <dt>Has a copy of</dt>
-            <dd>
-              {shareOfFiles(partitions)}
-              {leads !== null && <small>coordinates the writes of {shareOfFiles(leads)}</small>}
-            </dd>
-          </div>
-        )}
+        <div>
+          <dt>Should hold</dt>
+          <dd>
+            {assigned === null ? "unknown" : `${formatFiles(assigned.files)}, ${formatSize(assigned.sizeBytes)}`}
+            {hasPeers && node.answers && leads !== null && <small>coordinates the writes of {shareOfFiles(leads)}</small>}
+          </dd>
+        </div>
         <div>
           <dt>Disk</dt>
           <dd>
@@ -170,41 +188,45 @@ export function OneNode({ status, id }: { readonly status: Status; readonly id: 
           </div>
         )}
       </dl>
-      <Plots node={id} key={id} />
-      <Peers node={id} key={`peers ${id}`} />
-      {hasPeers && <Leaving node={node} />}
+      {node.answers && <Plots node={id} />}
+      {node.answers && hasPeers && <Peers status={status} node={id} />}
+      <NodeFileList node={node} hasPeers={hasPeers} />
+      {node.answers && hasPeers && <Leaving node={node} />}
     </>
   );
 }
 
-function Peers({ node }: { readonly node: string }) {
-  const times = useResponseTimes(node);
-  if (times.length === 0) return null;
+function Peers({ status, node }: { readonly status: Status; readonly node: string }) {
+  const table = (times: readonly ResponseTimes[]) => (
+    <div class="scroll">
+      <table class="peers">
+        <thead>
+          <tr>
+            <th>Peer</th>
+            <th class="number">Read latency</th>
+            <th class="number">Write latency</th>
+          </tr>
+        </thead>
+        <tbody>
+          {times.map(({ node: peer, lookUpMs, storeMs }) => (
+            <tr key={peer}>
+              <td>
+                <NodeName status={status} id={peer} />
+              </td>
+              <td class="number">{milliseconds(lookUpMs)}</td>
+              <td class="number">{milliseconds(storeMs)}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
   return (
     <section>
       <h2>Latency measured by its peers</h2>
-      <div class="scroll">
-        <table class="peers">
-          <thead>
-            <tr>
-              <th>Peer</th>
-              <th class="number">Read latency</th>
-              <th class="number">Write latency</th>
-            </tr>
-          </thead>
-          <tbody>
-            {times.map(({ node: peer, lookUpMs, storeMs }) => (
-              <tr key={peer}>
-                <td>
-                  <a href={`#/nodes/${peer}`}>{peer}</a>
-                </td>
-                <td class="number">{milliseconds(lookUpMs)}</td>
-                <td class="number">{milliseconds(storeMs)}</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      </div>
+      <Loaded from={useResponseTimes(node)}>
+        {(times) => (times.length === 0 ? <p class="soft">No peer that is up has measured it.</p> : table(times))}
+      </Loaded>
     </section>
   );
 }

@@ -11,6 +11,7 @@ import { FirstSteps } from "../common/first-steps.tsx";
 import { Command, Copies, Disk, Gauge, Mark, NEARLY_FULL, State } from "../common/parts.tsx";
 import { routeOf } from "../common/routes.ts";
 import { useAnswer } from "../common/server.ts";
+import { type Group, groupsOf, NodeNames } from "./node-name.tsx";
 import { Plots } from "./plots.tsx";
 
 /** If there are more nodes, only those with a problem are shown. The table of nodes has them all. */
@@ -21,10 +22,10 @@ export function Overview({ status }: { readonly status: Status }) {
   // The cards are not in the first script, so that the state of the cluster appears quickly.
   const StoreCards = useAnswer("cards", () => import("./store-cards.tsx")).answer?.StoreCards;
   const isLarge = status.nodes.length > NODES_MAX;
-  const nodes = status.nodes.filter(({ severity }) => !isLarge || severity !== "note");
+  const groups = groupsOf(status.nodes).filter(([{ severity }]) => !isLarge || severity !== "note");
   const wrong = findings.filter(({ severity }) => severity !== "note");
   const notes = findings.filter(({ severity }) => severity === "note");
-  const zones = [...new Set(nodes.map(({ zone }) => zone))].sort();
+  const zones = [...new Set(groups.map(([{ zone }]) => zone))].sort();
   return (
     <>
       <header class="health">
@@ -38,14 +39,14 @@ export function Overview({ status }: { readonly status: Status }) {
       {headline.severity !== "critical" && partitions.all > 0 && <FirstSteps isEmpty={status.stored?.files === 0} />}
       <Summary status={status} />
       {wrong.length > 0 && <Findings findings={wrong} label="What to do" />}
-      {StoreCards && partitions.all > 0 && status.stored !== null && <StoreCards />}
+      {StoreCards && partitions.all > 0 && status.stored !== null && <StoreCards status={status} key={headline.sentence} />}
       {status.mirrors?.length ? <Mirrors mirrors={status.mirrors} /> : null}
       {partitions.all > 0 && <Plots />}
       <section hidden={status.nodes.length === 0 || isSingleNode(status)}>
         <h2>Nodes</h2>
         {isLarge && (
           <p>
-            {formatCount(status.nodes.length - nodes.length)} are up.{" "}
+            {formatCount(status.nodes.length - groups.flat().length)} are up.{" "}
             <a href="#/nodes">Show all {formatCount(status.nodes.length)}</a>
           </p>
         )}
@@ -53,11 +54,15 @@ export function Overview({ status }: { readonly status: Status }) {
           {zones.map((zone) => (
             <section class="zone" key={zone} aria-label={zone || "Nodes"}>
               {zone !== "" && <h3>{zone}</h3>}
-              {nodes
-                .filter((node) => node.zone === zone)
-                .map((node) => (
-                  <NodeCard node={node} key={node.id} />
-                ))}
+              {groups
+                .filter(([node]) => node.zone === zone)
+                .map((group) =>
+                  group.length > 1 ? (
+                    <MachineCard status={status} nodes={group} key={group[0].id} />
+                  ) : (
+                    <NodeCard node={group[0]} key={group[0].id} />
+                  ),
+                )}
             </section>
           ))}
         </div>
@@ -246,15 +251,28 @@ function Findings({ findings, label }: { readonly findings: readonly ShownFindin
   );
 }
 
+function MachineCard({ status, nodes }: { readonly status: Status; readonly nodes: Group }) {
+  return (
+    <div class="node warning">
+      <span class="row apart">
+        <strong>{nodes[0].machine}</strong>
+        <State severity="warning">no disk answers</State>
+      </span>
+      <NodeNames status={status} nodes={nodes} />
+    </div>
+  );
+}
+
 function NodeCard({ node }: { readonly node: Node }) {
-  const { id, severity, state, opsPerSec, behind, ifItDied } = node;
+  const { id, place, answers, severity, state, opsPerSec, behind, ifItDied } = node;
   return (
     <a class={`node ${severity}`} href={`#/nodes/${id}`}>
       <span class="row apart">
         <strong>{id}</strong>
         <State severity={severity}>{state}</State>
       </span>
-      <dl>
+      <small class="soft place">{place}</small>
+      <dl hidden={!answers}>
         <dt>Load</dt>
         <dd>{opsPerSec === null ? "unknown" : `${formatMany(Math.round(opsPerSec), "operation")}/s`}</dd>
         <dt>Lag</dt>

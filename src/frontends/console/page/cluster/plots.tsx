@@ -48,10 +48,10 @@ const QUANTITIES: readonly Quantity[] = [
 export function Plots({ node = "" }: { readonly node?: string }) {
   const query: Query = { spanMs: SPAN_MS, ...(node === "" ? {} : { nodes: "yes" }) };
   const look = () => Promise.all([ask<HistoryReply>("history", query), ask<readonly ClusterEvent[]>("events")]);
-  const { answer, failure } = useAnswer(node, look, AGAIN_MS);
+  const { answer } = useAnswer(node, look, AGAIN_MS);
   /** The step under the cursor, which all plots share. */
   const [pointed, point] = useState<number | null>(null);
-  const [history, events] = (failure === undefined && answer) || []; // after a failure, the last answer is stale
+  const [history, events] = [answer?.[0], answer?.[1]];
   const series = history?.series.find((one) => (one.node === 0 ? "" : nodeName(one.node)) === node);
   if (history === undefined || events === undefined || series === undefined || series.reads.length === 0) return null;
   const { stepMs, endMs } = history;

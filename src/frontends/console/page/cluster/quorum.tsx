@@ -1,9 +1,11 @@
 import { useState } from "preact/hooks";
-import { majorityOf } from "../../../../core/base/arithmetic.ts";
 import { shellCommand } from "../../../../core/base/shell.ts";
 import { formatCopies, formatDuration, formatFiles, formatMany, formatSize } from "../../../../core/base/units.ts";
+import { parseQuorumSpec } from "../../../../core/cluster/quorum/quorum-spec.ts";
 import { REPLICAS_MAX } from "../../../../core/limits.ts";
-import type { Quorum, QuorumPlan, QuorumTimes, Status } from "../../models/model.ts";
+import type { Quorum, QuorumEffects, QuorumPreview, QuorumTimes, Status } from "../../models/model.ts";
+import { Loaded } from "../common/loaded.tsx";
+import { Failure } from "../common/notice.tsx";
 import { Command } from "../common/parts.tsx";
 import { ask, useAnswer } from "../common/server.ts";
 import { when } from "../common/times.ts";
@@ -11,14 +13,11 @@ import { Race, type Runner } from "./race.tsx";
 
 const AGAIN_MS = 5_000;
 
-/** The names are those that `qdfs quorum set` takes. */
-const PRESETS: Readonly<Record<string, (n: number) => Quorum>> = {
-  majority: (n) => ({ n, w: majorityOf(n), r: majorityOf(n) }),
-  "read-optimized": (n) => ({ n, w: n, r: 1 }),
-  "write-optimized": (n) => ({ n, w: 1, r: n }),
-};
+/** The preview of a change is a dry run at the leader, so it is repeated less often. */
+const PREVIEW_AGAIN_MS = 30_000;
+const PRESETS = ["majority", "read-optimized", "write-optimized"];
 
-export function QuorumView({ status: { quorum: now, stored, nodes } }: { readonly status: Status }) {
+export function QuorumView({ status: { quorum: now, headline, nodes } }: { readonly status: Status }) {
   const [chosen, choose] = useState<Quorum>({ n: now.n, w: now.w, r: now.r });
   const { n, w, r } = chosen;
   const timesNow = useTimes(now.n);
@@ -26,6 +25,12 @@ export function QuorumView({ status: { quorum: now, stored, nodes } }: { readonl
   const times = n === now.n ? timesNow : timesThen;
   const isSound = w + r > n;
   const isChanged = !isSame(chosen, now);
+  const preview = useAnswer(
+    JSON.stringify([n, w, r, now, headline.sentence]),
+    () => ask<QuorumPreview>("quorum", { n, w, r }),
+    isChanged ? PREVIEW_AGAIN_MS : AGAIN_MS,
+  );
+  const preset = (name: string): Quorum => parseQuorumSpec(`${name},n=${n}`);
   const change = (some: Partial<Quorum>): void => {
     const next = { ...chosen, ...some };
     choose({ n: next.n, w: Math.min(next.w, next.n), r: Math.min(next.r, next.n) });
@@ -42,8 +47,8 @@ export function QuorumView({ status: { quorum: now, stored, nodes } }: { readonl
       <div class="choose">
         <section class="chosen">
           <div class="row">
-            {Object.entries(PRESETS).map(([name, preset]) => (
-              <button type="button" key={name} aria-pressed={isSame(preset(n), chosen)} onClick={() => choose(preset(n))}>
+            {PRESETS.map((name) => (
+              <button type="button" key={name} aria-pressed={isSame(preset(name), chosen)} onClick={() => choose(preset(name))}>
                 {name}
               </button>
             ))}
@@ -73,8 +78,17 @@ export function QuorumView({ status: { quorum: now, stored, nodes } }: { readonl
         </section>
         {times !== undefined && <Races quorum={chosen} times={times} />}
       </div>
-      <Consequences now={now} chosen={chosen} timesNow={timesNow} times={times} storedBytes={stored?.sizeBytes} />
-      {isChanged && isSound && <Plan quorum={chosen} key={`${n} ${w} ${r}`} />}
+      <Loaded from={preview} doing="Checking">
+        {({ current, selected, ...change }) => (
+          <>
+            <Consequences
+              current={{ ...now, ...current, times: timesNow }}
+              selected={selected && { ...chosen, ...selected, times }}
+            />
+            {isChanged && isSound && <Plan quorum={chosen} {...change} />}
+          </>
+        )}
+      </Loaded>
     </>
   );
 }
@@ -168,29 +182,29 @@ function Overlap({ quorum: { n, w, r } }: { readonly quorum: Quorum }) {
   );
 }
 
-interface ConsequencesProps {
-  readonly now: Quorum;
-  readonly chosen: Quorum;
-  /** The times with the current number of copies, and with the chosen number. */
-  readonly timesNow: QuorumTimes | undefined;
+interface Column extends Quorum, QuorumEffects {
   readonly times: QuorumTimes | undefined;
-  readonly storedBytes: number | undefined;
 }
 
-function Consequences({ now, chosen, timesNow, times, storedBytes }: ConsequencesProps) {
-  const timesOf = (quorum: Quorum) => (quorum === chosen ? times : timesNow);
-  const about = (ms: number | null): string => (ms === null ? "unknown" : formatDuration(ms));
-  const down = (count: number): string => (count === 0 ? "no node down" : `${formatMany(count, "node")} down`);
-  const rows: readonly (readonly [title: string, words: (quorum: Quorum) => string])[] = [
-    ["Reads tolerate", ({ n, r }) => down(n - r)],
-    ["Writes tolerate", ({ n, w }) => down(n - w)],
-    ["A write is acknowledged with", ({ w }) => formatCopies(w)],
-    ["Estimated write latency", (quorum) => about(writeMs(timesOf(quorum), quorum))],
-    ["Estimated read latency", (quorum) => about(readMs(timesOf(quorum), quorum))],
-    ...(storedBytes === undefined
-      ? []
-      : [["Disk space for all copies", ({ n }: Quorum) => formatSize(n * storedBytes)] as const]),
-  ];
+function formatTolerated(count: number): string {
+  if (count < 0) return "some fail already";
+  return count === 0 ? "no further failure" : formatMany(count, "node failure");
+}
+
+function formatKnown(value: number | null, format: (value: number) => string): string {
+  return value === null ? "unknown" : format(value);
+}
+
+const EFFECTS: Readonly<Record<string, (column: Column) => string>> = {
+  "Reads tolerate": ({ readsTolerate }) => formatTolerated(readsTolerate),
+  "Writes tolerate": ({ writesTolerate }) => formatTolerated(writesTolerate),
+  "A write is acknowledged with": ({ w }) => formatCopies(w),
+  "Estimated write latency": (column) => formatKnown(writeMs(column.times, column), formatDuration),
+  "Estimated read latency": (column) => formatKnown(readMs(column.times, column), formatDuration),
+  "Used on all disks": ({ diskBytes }) => formatKnown(diskBytes, formatSize),
+};
+
+function Consequences({ current, selected }: { readonly current: Column; readonly selected: Column | undefined }) {
   return (
     <div class="scroll">
       <table class="compare">
@@ -198,15 +212,15 @@ function Consequences({ now, chosen, timesNow, times, storedBytes }: Consequence
           <tr>
             <th>Effect</th>
             <th>Current</th>
-            <th>Selected</th>
+            {selected && <th>Selected</th>}
           </tr>
         </thead>
         <tbody>
-          {rows.map(([title, words]) => (
+          {Object.entries(EFFECTS).map(([title, words]) => (
             <tr key={title}>
               <td>{title}</td>
-              <td>{words(now)}</td>
-              <td class={words(now) === words(chosen) ? "soft" : "changed"}>{words(chosen)}</td>
+              <td>{words(current)}</td>
+              {selected && <td class={words(current) === words(selected) ? "soft" : "changed"}>{words(selected)}</td>}
             </tr>
           ))}
         </tbody>
@@ -215,20 +229,21 @@ function Consequences({ now, chosen, timesNow, times, storedBytes }: Consequence
   );
 }
 
-/** The cost of the quorum change, from a dry run in the cluster. */
-function Plan({ quorum: { n, w, r } }: { readonly quorum: Quorum }) {
-  const { answer, failure } = useAnswer("plan", () => ask<QuorumPlan>("quorum", { n, w, r }));
+/** The cost of the quorum change and its command, or why the cluster would refuse it. */
+function Plan({ quorum: { n, w, r }, plan, warning }: Pick<QuorumPreview, "plan" | "warning"> & { readonly quorum: Quorum }) {
   return (
     <section>
-      <h2>Apply this quorum</h2>
-      {answer !== undefined && (
-        <p class="soft">
-          The change would check {formatFiles(answer.files)}, and copy about {formatSize(answer.sizeBytes)}. That takes roughly{" "}
-          {formatDuration(answer.aboutMs)}; the cluster keeps serving meanwhile.
-        </p>
+      <h2>{plan === undefined ? "This quorum would be refused" : "Apply this quorum"}</h2>
+      <Failure>{warning}</Failure>
+      {plan !== undefined && (
+        <>
+          <p class="soft">
+            The change would check {formatFiles(plan.files)}, and copy about {formatSize(plan.sizeBytes)}. That takes roughly{" "}
+            {formatDuration(plan.aboutMs)}; the cluster keeps serving meanwhile.
+          </p>
+          <Command>{shellCommand`qdfs quorum set n=${n},w=${w},r=${r}`}</Command>
+        </>
       )}
-      {failure !== undefined && <p class="banner warning">{failure}</p>}
-      <Command>{shellCommand`qdfs quorum set n=${n},w=${w},r=${r}`}</Command>
     </section>
   );
 }

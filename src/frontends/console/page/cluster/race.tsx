@@ -2,6 +2,7 @@
 
 export interface Runner {
   readonly name: string;
+  readonly place?: string;
   /** The time until the replica answered, or null if it did not. */
   readonly ms: number | null;
   readonly words: string;
@@ -11,8 +12,8 @@ interface RaceProps {
   readonly runners: readonly Runner[];
   /** The number of answers that make a quorum. */
   readonly need: number;
-  /** The label of the line that marks the quorum. */
-  readonly done: string;
+  /** The label of the line that marks the quorum. Undefined if there was none. */
+  readonly done: string | undefined;
 }
 
 /** The slowest answer is drawn at two thirds of the width, which leaves room for its label. */
@@ -20,19 +21,23 @@ const ROOM = 1.5;
 
 export function Race({ runners, need, done: doneText }: RaceProps) {
   const times = runners.flatMap(({ ms }) => (ms === null ? [] : [ms])).toSorted((a, b) => a - b);
-  const done = times[need - 1];
+  const done = doneText === undefined ? undefined : times[need - 1];
   const whole = (times.at(-1) ?? 1) * ROOM;
   const at = (ms: number): string => `${(ms / whole) * 100}%`;
   return (
     <div class="race">
-      {runners.map(({ name, ms, words }) => (
+      {runners.map(({ name, place, ms, words }) => (
         <div class={`lane ${ms !== null && done !== undefined && ms <= done ? "counts" : "late"}`} key={name}>
-          <span>{name}</span>
+          <span class="node-name">
+            {name} <small>{place}</small>
+          </span>
           <span class="number">{ms === null ? "" : `${ms.toFixed(1)} ms`}</span>
           <span class="track">
             {ms !== null && <i style={{ width: at(ms) }} />}
             {ms !== null && <b style={{ left: at(ms) }} />}
-            <span style={{ left: at(ms === null ? 0 : Math.max(ms, done ?? 0)) }}>{words}</span>
+            <span style={{ left: at(Math.max(ms ?? 0, ms === null ? 0 : (done ?? 0))) }} title={words}>
+              {words}
+            </span>
             {done !== undefined && <em style={{ left: at(done) }} />}
           </span>
         </div>

@@ -1,0 +1,80 @@
+/** The cluster's views in a real browser, while first a disk and then a whole machine is dead. The tests build on each other. */
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import type { Page } from "playwright-core";
+import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
+import { BROWSER, flawsOf, TestBrowser } from "../../frontends/console/browser.ts";
+import { putText, startCluster } from "../../support/harness.ts";
+import { LONG } from "../../support/long.ts";
+
+describe.if(LONG && BROWSER !== undefined)("the page of a cluster with killed nodes", () => {
+  let cluster: LocalCluster;
+  let browser: TestBrowser;
+  let page: Page;
+  beforeAll(async () => {
+    [cluster, browser] = await Promise.all([startCluster({ nodes: 0, wait: false }), TestBrowser.start()]);
+    for (const machine of ["nas1", "nas2", "nas2"]) await cluster.addNode().start("--host-id", machine);
+    await cluster.waitFor(({ state }) => state === "ok");
+    page = await browser.open(cluster.supernode.ready.http);
+  });
+  afterAll(async () => {
+    await browser?.[Symbol.asyncDispose]();
+    await cluster?.stop();
+  });
+
+  const open = (place: string) => page.goto(page.url().replace(/#.*/, `#/${place}`));
+  const see = (text: string | RegExp) => page.locator("main").getByText(text).first().waitFor();
+  const seeRow = (name: string | RegExp) => page.getByRole("row", { name }).waitFor();
+  const press = (name: string) => page.getByRole("button", { name, exact: true }).click();
+  const text = () => page.locator("main").innerText();
+
+  test("the cards of the overview follow the store", async () => {
+    await see("There are no buckets yet.");
+    await putText(cluster, "/notes/a.txt", "one");
+    await page.getByRole("region", { name: "Largest buckets" }).getByText("notes").waitFor();
+  });
+
+  test("Quorum counts the replicas that a write has to read", async () => {
+    await open("quorum");
+    await press("write-optimized");
+    await seeRow("Writes tolerate 1 node failure no further failure");
+    await see("qdfs quorum set n=3,w=1,r=3");
+  });
+
+  test("a node's page counts and lists its files, and keeps no latency of a dead node", async () => {
+    await open("nodes/dn-3");
+    await see("1 file, 3 B");
+    await seeRow("/notes/a.txt 3 B held");
+    await seeRow(/^dn-1 nas1:\/.* ms$/);
+    await cluster.node(2).stop("SIGKILL");
+    await seeRow("/notes/a.txt 3 B unknown");
+    expect(await text()).not.toMatch(/latency|\d ms/i);
+    expect(await flawsOf(page)).toEqual([]);
+  });
+
+  test("Explain reaches a quorum without a dead node, and none through two", async () => {
+    await open("explain/notes/a.txt");
+    await see("It read and verified all of version 1");
+    await see("Quorum of 2 reached");
+    await cluster.node(1).stop("SIGKILL");
+    for (const [button, verdict] of Object.entries({ "A get": "This get failed.", "A put": "A put would fail now." })) {
+      await press(button);
+      await see(verdict);
+      expect(await text()).not.toMatch(/reached|verified/);
+      expect(await page.locator(".lane b").count()).toBe(1);
+    }
+    expect(await flawsOf(page)).toEqual([]);
+  });
+
+  test("a dead machine is one thing in every view, and what it does is unknown", async () => {
+    await open("");
+    await page.locator(".node", { hasText: /^nas2no disk answersdn-2 nas2:\/.*dn-3 nas2:\// }).waitFor();
+    expect([await page.locator(".node").count(), await flawsOf(page)]).toEqual([2, []]);
+    await open("nodes");
+    await seeRow(/^nas2 no disk answers dn-2/);
+    await open("activity");
+    await see("The scrubs of the machine nas2 are unknown.");
+    expect(await text()).not.toContain("No background work");
+    await open("quorum");
+    await seeRow("Reads tolerate some fail already");
+  });
+});
