@@ -44,7 +44,7 @@ describe.if(LONG && BROWSER !== undefined)("the page of a cluster with killed no
     await open("nodes/dn-3");
     await see("1 file, 3 B");
     await seeRow("/notes/a.txt 3 B held");
-    await seeRow(/^dn-1 nas1:\/.* ms$/);
+    await seeRow(/^dn-1 nas1:\/.* ms/);
     await cluster.node(2).stop("SIGKILL");
     await seeRow("/notes/a.txt 3 B unknown");
     expect(await text()).not.toMatch(/latency|\d ms/i);
@@ -72,7 +72,7 @@ describe.if(LONG && BROWSER !== undefined)("the page of a cluster with killed no
     await open("nodes");
     await seeRow(/^nas2 no disk answers dn-2/);
     await open("activity");
-    await see("The scrubs of the machine nas2 are unknown.");
+    await see("Nothing is known of the work on the machine nas2.");
     expect(await text()).not.toContain("No background work");
     await open("quorum");
     await seeRow("Reads tolerate some fail already");

@@ -63,6 +63,13 @@ test("the list of nodes says where each one runs, and has the SuperNodes", () =>
   ]);
 });
 
+test("full disks are called full, and none is said to leave the cluster without an outage", () => {
+  for (const node of statusOf(observationsOf({ full: [1, 2, 3, 4] })).nodes) {
+    expect(node).toMatchObject({ severity: "warning", state: "full", isFull: true });
+    expect(node.ifItDied).toBe("no further outage");
+  }
+});
+
 test("a conversion to an erasure code is work in progress until it has settled", () => {
   const observations = observationsOf({});
   const workOf = (settled: boolean) => {

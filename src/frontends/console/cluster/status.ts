@@ -48,7 +48,7 @@ export function statusOf(examined: Observations): Status {
   const died = new Map(
     exposures(map, live).map((exposure) => [
       exposure.node,
-      isSingle ? "all files would be unavailable" : formatDeath(exposure, observations),
+      isSingle ? "all files would be unavailable" : formatDeath(exposure, observations, said.severity === "critical"),
     ]),
   );
   return {
@@ -195,7 +195,7 @@ function spareCopies({ map, status }: Observations, live: ReadonlySet<NodeNumber
 }
 
 /** Describes the worst consequence that the failure of a DataNode would have. */
-function formatDeath(exposure: Exposure, observations: Observations): string {
+function formatDeath(exposure: Exposure, observations: Observations, hasOutage: boolean): string {
   const { map, status } = observations;
   const files = (partitions: number): string => formatPartitionCount(observations, partitions);
   const { mayLose, lost } = exposure;
@@ -205,7 +205,8 @@ function formatDeath(exposure: Exposure, observations: Observations): string {
   if (exposure.fewShards.length > 0) return "large files would have too few shards";
   if (stopping > 0) return `${files(stopping)} would be unavailable`;
   if (hasLastShards(status)) return LAST_SHARDS;
-  return mayLose.length > 0 ? `${files(mayLose.length)} may lose writes` : "no outage";
+  if (mayLose.length > 0) return `${files(mayLose.length)} may lose writes`;
+  return hasOutage ? "no further outage" : "no outage";
 }
 
 const COMMENT = "   # ";
@@ -236,11 +237,12 @@ function shownNode({ map, nodes, status }: Observations, member: MapNode, ifItDi
     place: formatPlace(found ?? placeOf(map, member)),
     answers,
     zone,
-    severity: answers && silence === undefined ? "note" : "warning",
-    state: silence?.words[0] ?? (answers ? (row?.state ?? "up") : "does not answer"),
+    severity: answers && silence === undefined && !member.full ? "note" : "warning",
+    state: silence?.words[0] ?? (answers ? (member.full ? "full" : (row?.state ?? "up")) : "does not answer"),
     opsPerSec: reported?.opsPerSec ?? null,
     behind: reported?.catchingUp ?? null,
     usedBytes: reported?.usedBytes ?? null,
+    isFull: member.full === true,
     capacityBytes: found && reported ? canHoldBytes(found) : null,
     partitions: map.partitions.filter((configuration) => isReplica(configuration, number)).length,
     assigned: row === undefined ? null : { files: row.files, sizeBytes: row.bytes },

@@ -160,6 +160,8 @@ export interface Node {
   /** The number of changes that the node still has to compare with the other replicas. */
   readonly behind: number | null;
   readonly usedBytes: number | null;
+  /** The node refuses new data. */
+  readonly isFull: boolean;
   /** How many bytes the node can store. */
   readonly capacityBytes: number | null;
   readonly partitions: number;

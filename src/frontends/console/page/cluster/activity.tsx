@@ -54,7 +54,7 @@ function Running({ status, scrubs }: ScrubsProps) {
   const silent = groupsOf(status.nodes).filter(([{ id }]) => !scrubs.some(({ node }) => node === id));
   const unknown = [
     ...(status.stored === null ? ["No SuperNode answers, so rebalancing and conversions are unknown."] : []),
-    ...(silent.length > 0 ? [`The scrubs of ${andList(silent.map(formatGroup))} are unknown.`] : []),
+    ...(silent.length > 0 ? [`Nothing is known of the work on ${andList(silent.map(formatGroup))}.`] : []),
   ];
   return (
     <>
@@ -110,8 +110,9 @@ function jobsOf(status: Status, scrubs: readonly Scrub[]): readonly Job[] {
       .filter(({ isRunning }) => isRunning)
       .map(({ node, sizeBytes, sizeBytesTotal, found, repaired }) => ({
         title: `${labelOf(node, placeOf(status, node))} is scrubbing its disk`,
-        words: `${formatSize(sizeBytes)} of ${formatSize(sizeBytesTotal)}; ${formatFound(found, repaired)}`,
-        done: sizeBytesTotal === 0 ? 1 : sizeBytes / sizeBytesTotal,
+        // The total is an estimate, and means nothing once the scrub has reached it.
+        words: `${formatSize(sizeBytes)} ${sizeBytes < sizeBytesTotal ? `of about ${formatSize(sizeBytesTotal)}` : "so far"}; ${formatFound(found, repaired)}`,
+        done: sizeBytes < sizeBytesTotal ? sizeBytes / sizeBytesTotal : undefined,
       })),
   ];
 }

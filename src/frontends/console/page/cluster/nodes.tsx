@@ -38,10 +38,8 @@ export function Nodes({ status }: { readonly status: Status }) {
       <td>
         <strong>{group[0].machine}</strong>
       </td>
-      <td>
+      <td colSpan={5 + Number(hasZones) + 2 * Number(hasPeers)}>
         <State severity="warning">no disk answers</State>
-      </td>
-      <td colSpan={4 + Number(hasZones) + 2 * Number(hasPeers)}>
         <NodeNames status={status} nodes={group} />
       </td>
     </tr>

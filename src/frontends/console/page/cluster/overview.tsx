@@ -124,7 +124,7 @@ function Summary({ status }: { readonly status: Status }) {
       </div>
       <div>
         <dt>Capacity</dt>
-        {status.capacity === null ? <dd>unknown</dd> : <TotalCapacity capacity={status.capacity} all={status.nodes.length} />}
+        {status.capacity === null ? <dd>unknown</dd> : <TotalCapacity capacity={status.capacity} all={status.nodes} />}
       </div>
       <div>
         <dt>Forecast</dt>
@@ -159,19 +159,20 @@ function LastBackup({ backup: { newest, hasProblem }, isNeeded }: { readonly bac
 }
 
 /** The file systems of one machine may share their free space, so their sum is only an upper limit. */
-function TotalCapacity({ capacity, all }: { readonly capacity: Capacity; readonly all: number }) {
+function TotalCapacity({ capacity, all }: { readonly capacity: Capacity; readonly all: readonly Node[] }) {
   const { usedBytes, capacityBytes, roomBytes, nodes, mayShareDisks } = capacity;
   const done = usedBytes / Math.max(1, capacityBytes);
-  const isFull = done >= NEARLY_FULL;
+  const areAllFull = all.every(({ isFull }) => isFull);
+  const isFull = areAllFull || done >= NEARLY_FULL;
   return (
     <dd class={isFull ? "warning" : ""} title={mayShareDisks ? "File systems in one pool each count its free space." : undefined}>
       {mayShareDisks && "up to "}
       {formatSize(capacityBytes)}
-      {isFull && ", nearly full"}
+      {isFull && (areAllFull ? ", full" : ", nearly full")}
       <Gauge done={done} isFull={isFull} />
       <small>
-        {formatSize(usedBytes)} used{nodes < all && ` on ${formatCount(nodes)} of ${formatMany(all, "node")}`}; room for{" "}
-        {mayShareDisks ? "at most" : "about"} {formatSize(roomBytes)} of files
+        {formatSize(usedBytes)} used{nodes < all.length && ` on ${formatCount(nodes)} of ${formatMany(all.length, "node")}`}; room
+        for {mayShareDisks ? "at most" : "about"} {formatSize(roomBytes)} of files
       </small>
     </dd>
   );

@@ -2,7 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { formatSize } from "../../../../core/base/units.ts";
-import type { Copy, FileCopies, Severity } from "../../models/model.ts";
+import type { Copy, FileCopies, Node, Severity } from "../../models/model.ts";
 
 /** Each severity has its own shape, so that it can be recognized without its colour. */
 const SHAPES: Readonly<Record<Severity, string>> = {
@@ -103,17 +103,17 @@ export function Gauge({ done, isFull = false }: { readonly done: number; readonl
 /** A disk is marked once it is this full. The doctor reports it a little later. */
 export const NEARLY_FULL = 0.85;
 
-export function Disk({ usedBytes, capacityBytes }: { readonly usedBytes: number | null; readonly capacityBytes: number | null }) {
+export function Disk({ usedBytes, capacityBytes, isFull }: Pick<Node, "usedBytes" | "capacityBytes" | "isFull">) {
   if (usedBytes === null || capacityBytes === null) return <span>unknown</span>;
   const done = usedBytes / Math.max(1, capacityBytes);
-  const isFull = done >= NEARLY_FULL;
+  const isMarked = isFull || done >= NEARLY_FULL;
   return (
     <span>
-      <span class={isFull ? "warning" : ""}>
+      <span class={isMarked ? "warning" : ""}>
         {formatSize(usedBytes)} of {formatSize(capacityBytes)}
-        {isFull ? ", nearly full" : ""}
+        {isMarked && (isFull ? ", full" : ", nearly full")}
       </span>
-      <Gauge done={done} isFull={isFull} />
+      <Gauge done={done} isFull={isMarked} />
     </span>
   );
 }
