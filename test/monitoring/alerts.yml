@@ -10,8 +10,8 @@ tests:
       - { series: 'qdfs_partitions{state="short"}', values: "9x120" }
       - { series: 'qdfs_node_failures_tolerated{instance="s"}', values: "0x120" }
       - { series: 'qdfs_cluster_ok{instance="s"}', values: "0x120" }
-      - { series: 'qdfs_node_failures_tolerated{instance="other"}', values: "0x120" }
-      - { series: 'qdfs_cluster_ok{instance="other"}', values: "1x120" }
+      - { series: 'qdfs_node_failures_tolerated{job="other"}', values: "0x120" }
+      - { series: 'qdfs_cluster_ok{job="other"}', values: "1x120" }
       - { series: 'qdfs_stripes{state="whole"}', values: "900x120" }
       - { series: 'qdfs_stripes{state="short"}', values: "40x120" }
       - { series: 'qdfs_stripes{state="last"}', values: "500-4x120" }
@@ -84,7 +84,7 @@ tests:
       - alertname: QdfsNoRedundancyLeft
         eval_time: 16m
         exp_alerts:
-          - exp_labels: { severity: critical, instance: s }
+          - exp_labels: { severity: critical }
             exp_annotations:
               summary: "If one more DataNode fails, some files cannot be read or written"
               description: "Run: qdfs doctor"
@@ -198,11 +198,7 @@ tests:
               description: "Check the disk. The others wait for it only if W needs it."
       - alertname: QdfsSuperNodeAbsent
         eval_time: 6m
-        exp_alerts:
-          - exp_labels: { severity: warning }
-            exp_annotations:
-              summary: "No SuperNode answers: files cannot be listed, and no alert says which DataNodes are down"
-              description: "Run: qdfs doctor"
+        exp_alerts: []
       - alertname: QdfsNoDataNode
         eval_time: 3m
         exp_alerts:
@@ -231,7 +227,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning }
             exp_annotations:
-              summary: "No SuperNode leads: the cluster cannot change, and no alert says which DataNodes are down"
+              summary: "No SuperNode leads: the cluster cannot change"
               description: "Run: qdfs doctor"
 
   - interval: 1m
@@ -269,7 +265,7 @@ tests:
       - { series: 'qdfs_alarms{instance="a",kind="scrub-late"}', values: "1x450" }
       - { series: 'qdfs_alarms{instance="a",kind="clock"}', values: "1x5" }
       - { series: 'qdfs_alarms{instance="a",kind="cluster-time"}', values: "1x5" }
-      - { series: 'qdfs_backup_timestamp_seconds{instance="s"}', values: "0+240x450" } # the map is saved all the time
+      - { series: 'qdfs_map_version{instance="s"}', values: "1x450" }
     alert_rule_test:
       - alertname: QdfsClockWrong
         eval_time: 12m
@@ -295,29 +291,115 @@ tests:
       - alertname: QdfsNoBackup
         eval_time: 28h
         exp_alerts:
-          - exp_labels: { severity: warning, instance: s }
+          - exp_labels: { severity: warning }
             exp_annotations:
               summary: "The files of the store have no backup"
               description: "Run: qdfs backup --to TARGET"
 
-  # Scraped through a gateway, all servers have the same instance.
-  - interval: 1m
+  - name: two gateways report the same disks, and one of them is lost
+    interval: 1m
     input_series:
-      - { series: 'qdfs_flush_duration_seconds_bucket{instance="s3",server="dn-1",le="0.128"}', values: "0+90x60" }
-      - { series: 'qdfs_flush_duration_seconds_bucket{instance="s3",server="dn-1",le="0.256"}', values: "0+100x60" }
-      - { series: 'qdfs_flush_duration_seconds_bucket{instance="s3",server="dn-1",le="+Inf"}', values: "0+100x60" }
-      - { series: 'qdfs_flush_duration_seconds_bucket{instance="s3",server="dn-2",le="0.002"}', values: "0+9000x60" }
-      - { series: 'qdfs_flush_duration_seconds_bucket{instance="s3",server="dn-2",le="0.128"}', values: "0+9000x60" }
-      - { series: 'qdfs_flush_duration_seconds_bucket{instance="s3",server="dn-2",le="0.256"}', values: "0+9000x60" }
-      - { series: 'qdfs_flush_duration_seconds_bucket{instance="s3",server="dn-2",le="+Inf"}', values: "0+9000x60" }
+      - { series: 'qdfs_flush_duration_seconds_bucket{instance="a",server="dn-1",le="0.128",place="dn-1 (a:/d)"}', values: "0+90x8 stale" }
+      - { series: 'qdfs_flush_duration_seconds_bucket{instance="a",server="dn-1",le="0.256",place="dn-1 (a:/d)"}', values: "0+100x8 stale" }
+      - { series: 'qdfs_flush_duration_seconds_bucket{instance="a",server="dn-1",le="+Inf",place="dn-1 (a:/d)"}', values: "0+100x8 stale" }
+      - { series: 'qdfs_alarms{instance="a",server="dn-1",machine="a",place="dn-1 (a:/d)",kind="disk-full"}', values: "1x8 stale" }
+      - { series: 'qdfs_flush_duration_seconds_bucket{instance="b",server="dn-1",le="0.128",place="dn-1 (a:/d)"}', values: "0+90x60" }
+      - { series: 'qdfs_flush_duration_seconds_bucket{instance="b",server="dn-1",le="0.256",place="dn-1 (a:/d)"}', values: "0+100x60" }
+      - { series: 'qdfs_flush_duration_seconds_bucket{instance="b",server="dn-1",le="+Inf",place="dn-1 (a:/d)"}', values: "0+100x60" }
+      - { series: 'qdfs_alarms{instance="b",server="dn-1",machine="a",place="dn-1 (a:/d)",kind="disk-full"}', values: "1x60" }
+      - { series: 'qdfs_flush_duration_seconds_bucket{instance="b",server="dn-2",le="0.002"}', values: "0+9000x60" }
+      - { series: 'qdfs_flush_duration_seconds_bucket{instance="b",server="dn-2",le="+Inf"}', values: "0+9000x60" }
     alert_rule_test:
       - alertname: QdfsSlowDisk
         eval_time: 20m
         exp_alerts:
-          - exp_labels: { severity: warning, instance: s3, server: dn-1 }
+          - exp_labels: { severity: warning, server: dn-1, place: "dn-1 (a:/d)" }
             exp_annotations:
-              summary: "1 % of the flushes on dn-1 take more than 243.2ms"
+              summary: "1 % of the flushes on dn-1 (a:/d) take more than 243.2ms"
               description: "Check the disk. The others wait for it only if W needs it."
+      - alertname: QdfsDiskFull
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: critical, server: dn-1, machine: a, place: "dn-1 (a:/d)", kind: disk-full }
+            exp_annotations:
+              summary: "The disk of dn-1 (a:/d) is full, so it refuses new data"
+              description: "Add disks (see docs/operations/scaling.md). Deleted files take up space until they leave the trash (--tombstone-grace)."
+
+  - name: the machine c is lost, b loses a disk and its SuperNode, and the gateway g has no machine
+    interval: 1m
+    input_series:
+      - { series: 'up{job="qdfs",instance="a"}', values: "1x20" }
+      - { series: 'up{job="qdfs",instance="c"}', values: "1 0x20" }
+      - { series: 'up{job="qdfs",instance="g"}', values: "0x20" }
+      - { series: 'qdfs_s3_machine_info{instance="c",machine="c"}', values: "1 stale" }
+      - { series: 'qdfs_machine_up{instance="a",machine="b"}', values: "1x20" }
+      - { series: 'qdfs_machine_up{instance="a",machine="c"}', values: "0x20" }
+      - { series: 'qdfs_server_scraped{instance="a",server="dn-2",machine="b",place="dn-2 (b:/d)"}', values: "0x20" }
+      - { series: 'qdfs_node_up{instance="a",server="sn-1",node="dn-2",machine="b",place="dn-2 (b:/d)"}', values: "0x9 stale" }
+      - { series: 'qdfs_supernode_up{instance="a",server="sn-1",supernode="sn-2",machine="b"}', values: "0x9 stale" }
+      - { series: 'qdfs_server_scraped{instance="a",server="dn-3",machine="c",place="dn-3 (c:/d)"}', values: "0x20" }
+      - { series: 'qdfs_node_up{instance="a",server="sn-1",node="dn-3",machine="c",place="dn-3 (c:/d)"}', values: "0x9 stale" }
+      - { series: 'qdfs_supernode_up{instance="a",server="sn-1",supernode="sn-3",machine="c"}', values: "0x9 stale" }
+      - { series: 'qdfs_stored_files{instance="a",server="dn-1"}', values: "1x20" }
+    alert_rule_test:
+      - alertname: QdfsMachineDown
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: { severity: warning, machine: c }
+            exp_annotations:
+              summary: "The machine c is down, or none of its servers answers"
+              description: "Run: qdfs doctor"
+      - alertname: QdfsGatewayDown
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: qdfs, instance: g }
+            exp_annotations:
+              summary: "The gateway g is down, or refuses Prometheus"
+              description: "Prometheus shows the error on its page of targets."
+      - alertname: QdfsSuperNodeDown
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: { severity: warning, supernode: sn-2, machine: b }
+            exp_annotations:
+              summary: "sn-2 (b) is down"
+              description: "Run: qdfs doctor"
+      - alertname: QdfsNodeDown
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: { severity: warning, node: dn-2, machine: b, place: "dn-2 (b:/d)" }
+            exp_annotations:
+              summary: "dn-2 (b:/d) is down"
+              description: "After 10 minutes, others take its place if there are enough. Run: qdfs doctor"
+      - alertname: QdfsNodeDown
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: { severity: warning, node: dn-2, machine: b, place: "dn-2 (b:/d)" }
+            exp_annotations:
+              summary: "dn-2 (b:/d) is down"
+              description: "After 10 minutes, others take its place if there are enough. Run: qdfs doctor"
+      - alertname: QdfsSuperNodeAbsent
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "No SuperNode answers: files cannot be listed"
+              description: "Run: qdfs doctor"
+
+  - name: a gateway that is cut off takes the others for dead
+    interval: 1m
+    input_series:
+      - { series: 'qdfs_machine_up{instance="a",machine="b"}', values: "0x20" }
+      - { series: 'qdfs_server_scraped{instance="a",server="dn-2",machine="b"}', values: "0x20" }
+      - { series: 'qdfs_machine_up{instance="b",machine="b"}', values: "1x20" }
+      - { series: 'qdfs_server_scraped{instance="b",server="dn-2",machine="b"}', values: "1x20" }
+    alert_rule_test:
+      - alertname: QdfsMachineDown
+        eval_time: 9m
+        exp_alerts: []
+      - alertname: QdfsNodeDown
+        eval_time: 9m
+        exp_alerts: []
+
   - interval: 1m
     input_series:
       - { series: 'qdfs_s3_certificate_start_timestamp_seconds{instance="g"}', values: "0x120" }
@@ -359,7 +441,7 @@ tests:
   - name: backups of the store
     interval: 1m
     input_series:
-      - { series: 'qdfs_backup_timestamp_seconds{instance="s"}', values: "-9999999x1500" }
+      - { series: 'qdfs_map_version{instance="s"}', values: "1x1500" }
       - { series: 'qdfs_store_backup_success_timestamp_seconds{target="/good"}', values: "1x1500" }
       - { series: 'qdfs_store_backup_age_seconds{target="/bad"}', values: "172800x120" }
       - { series: 'qdfs_store_backup_age_seconds{target="/good"}', values: "3600x120" }

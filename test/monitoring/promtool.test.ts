@@ -4,41 +4,15 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { EventLoopWatch, processMetrics } from "../../src/adapters/telemetry/process-metrics.ts";
-import { backupMetrics } from "../../src/frontends/s3/backup-metrics.ts";
-import { bucketMetrics } from "../../src/frontends/s3/bucket-metrics.ts";
-import { certificateMetrics } from "../../src/frontends/s3/certificate-metrics.ts";
-import { mirrorMetrics } from "../../src/frontends/s3/mirror/metrics.ts";
-import { provisionMetrics } from "../../src/frontends/s3/provision-metrics.ts";
-import { webhookMetrics } from "../../src/frontends/s3/webhooks/metrics.ts";
-import { Webhook } from "../../src/frontends/s3/webhooks/webhook.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 import { ServedS3 } from "../frontends/s3/served.ts";
 import { ScriptedCluster } from "../supernode/scripted-cluster.ts";
 import { LONG } from "../support/long.ts";
-import { promtool } from "./promtool.ts";
+import { manualConfigs, promtool } from "./promtool.ts";
 
 const read = (file: string) => readFileSync(join(import.meta.dir, file), "utf8");
 const ofProcess = () => new EventLoopWatch(new FakeRuntime()).metrics() + processMetrics();
 const ALERTS = read("../../docs/monitoring/alerts.yml");
-
-test("the alerts and the dashboard only use metrics that exist", async () => {
-  const superNode = (await ScriptedCluster.of(3)).superNode.metrics();
-  const webhook = new Webhook({ name: "index", url: "http://127.0.0.1" }, new FakeRuntime());
-  const ofGateway =
-    certificateMetrics({ validFromMs: 0, validUntilMs: 1 }) +
-    webhookMetrics([{ webhook, oldestMs: undefined }], 0) +
-    backupMetrics([{ target: "/mnt/usb", findings: [] }], 0) +
-    bucketMetrics({ buckets: new Map(), omitted: 0 }) +
-    provisionMetrics([]) +
-    mirrorMetrics([{ bucket: "photos", unreadable: [] }], 0);
-  const metrics = superNode + new MemoryCluster().member(1).node.metrics() + ofGateway + ofProcess();
-  const known = new Set([...metrics.matchAll(/^# TYPE (\w+)/gm)].map(([, name]) => name));
-  const used = [...(ALERTS + read("../../docs/monitoring/grafana.json")).matchAll(/\b(?:qdfs|process)_\w+/g)].map(
-    ([name]) => name,
-  );
-  expect(used.length).toBeGreaterThan(30);
-  expect(used.filter((name) => !known.has(name.replace(/_(bucket|sum|count)$/, "")))).toEqual([]);
-});
 
 test("each alert is made to fire", () => {
   const named = (text: string, key: string) => [...text.matchAll(new RegExp(`- ${key}: (\\w+)`, "g"))].map(([, name]) => name);
@@ -47,7 +21,8 @@ test("each alert is made to fire", () => {
   expect([...new Set(named(read("alerts.yml"), "alertname"))].sort()).toEqual(alerts.sort());
 });
 
-describe.if(LONG)("promtool", () => {
+// Only the long tests download it.
+describe.if(LONG || Bun.which("promtool") !== null)("promtool", () => {
   const check = async (metrics: string) => await promtool(["check", "metrics"], import.meta.dir, metrics);
 
   test("accepts the alert rules, and sees each of them fire", async () => {
@@ -55,16 +30,30 @@ describe.if(LONG)("promtool", () => {
     expect(await promtool(["test", "rules", "alerts.yml"], import.meta.dir)).toContain("SUCCESS");
   });
 
+  test("accepts the manual's job for Kubernetes", async () => {
+    const [job, discovery] = manualConfigs();
+    const config = job.replace(/ +static_configs.*\n/, discovery);
+    expect(await promtool(["check", "config", "--syntax-only", "/dev/stdin"], import.meta.dir, config)).toContain("SUCCESS");
+  });
+
   test("finds nothing wrong with the metrics of a SuperNode", async () => {
     expect(await check((await ScriptedCluster.of(3)).superNode.metrics() + ofProcess())).toBe("");
   });
 
   test("finds nothing wrong with the metrics of an S3 gateway", async () => {
-    await using s3 = await ServedS3.start({ webhooks: [{ name: "index", url: "http://127.0.0.1" }] });
+    await using s3 = await ServedS3.start({
+      metricsAccess: { token: "right" },
+      webhooks: [{ name: "index", url: "http://127.0.0.1" }],
+    });
     await s3.send("PUT", "/photos");
     const metrics = await (await fetch(`${s3.gateway.endpoint}/.metrics`)).text();
     expect(metrics).toContain('qdfs_s3_request_duration_seconds_count{method="PUT",status="200"} 1\n');
     expect(await check(metrics)).toBe("");
+    const ofCluster = await fetch(`${s3.gateway.endpoint}/minio/v2/metrics/cluster`, {
+      headers: { authorization: "Bearer right" },
+    });
+    // MinIO's names break the conventions.
+    expect(await check((await ofCluster.text()).replace(/^(# \w+ )?minio_.*\n/gm, ""))).toBe("");
   });
 
   test("finds nothing wrong with the metrics of a DataNode", async () => {

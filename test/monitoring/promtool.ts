@@ -1,5 +1,5 @@
 /** Prometheus and its checker, from the PATH or else from Debian's packages, which are only unpacked. */
-import { mkdirSync } from "node:fs";
+import { mkdirSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 
@@ -11,6 +11,12 @@ const UNPACK = `
   download() { apt-get download "$0" || apt-get download prometheus; }
   download || { flock /var/lib/apt apt-get update && download; }
   dpkg-deb -x prom*.deb . && rm prom*.deb`;
+
+/** The YAML blocks of the manual's page. */
+export function manualConfigs(): string[] {
+  const page = readFileSync(join(import.meta.dir, "../../docs/operations/monitoring.md"), "utf8");
+  return [...page.matchAll(/^```yaml\n(.*?)^```$/gms)].map(([, text]) => text);
+}
 
 /** Runs a program, and rejects with all that it said if it fails. */
 async function run(command: readonly string[], cwd: string, input = ""): Promise<string> {

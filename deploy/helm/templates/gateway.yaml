@@ -18,6 +18,11 @@ spec:
   ports:
     - { name: s3, port: {{ int .Values.gateway.service.port }}, targetPort: s3 }
 ---
+# Prometheus finds each gateway by this name. One that is not ready still reports why.
+{{ include "qdfs.headlessService" $own }}
+  ports:
+    - { name: s3, port: 9000 }
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata: {{- include "qdfs.metadata" $own | nindent 2 }}

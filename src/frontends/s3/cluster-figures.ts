@@ -64,26 +64,21 @@ export async function askServers(client: Probes): Promise<ServerAnswers> {
 }
 
 /** `machine` is the gateway's host, if the gateway runs together with the servers of that host. */
-export function figuresOf({ map, answering, metrics }: ServerAnswers, machine?: string): ClusterFigures {
+export function figuresOf(answers: ServerAnswers, machine?: string): ClusterFigures {
+  const { map, answering, metrics } = answers;
   const drives = drivesOf(map);
   const isOnline = ({ number }: Node): boolean => answering.has(number);
-  const superNodes = superNodesOf(map).map(({ number, address }) => ({
-    address,
-    answers: metrics.get(superNodeName(number)) !== undefined,
-  }));
-  const servers = [...superNodes, ...drives.map((node) => ({ address: node.grpc, answers: isOnline(node) }))];
-  const hosts = new Set(servers.flatMap(({ address }) => (address === NO_ADDRESS ? [] : hostNameOf(address))));
-  // The gateway's own machine runs, even if all its disks have failed.
-  const running = new Set([LOCAL_HOST, machine, ...servers.flatMap((one) => (one.answers ? hostNameOf(one.address) : []))]);
+  const addresses = [...superNodesOf(map).map(({ address }) => address), ...drives.map(({ grpc }) => grpc)];
+  const hosts = new Set(addresses.flatMap((address) => (address === NO_ADDRESS ? [] : hostNameOf(address))));
   const ownDrives = drives.filter(({ grpc }) => machine === undefined || [machine, LOCAL_HOST].includes(hostNameOf(grpc)));
-  const canList = superNodes.some(({ answers }) => answers);
+  const canList = answeringSuperNodes(answers).length > 0;
 
   const reports = drives.filter(isOnline).flatMap((node) => spaceReportIn(metrics.get(nodeName(node.number)), node) ?? []);
   const totalBytes = fittingBytesOf(map, reports, totalSizeBytesOf);
   return {
     isReadable: canList && canReadAll(map, answering),
     isHealthy: canList && canWriteAll(map, answering),
-    nodes: count([...hosts], (host) => running.has(host)),
+    nodes: count([...hosts], runningHosts(answers, machine)),
     drives: count(drives, isOnline),
     ownDrives: count(ownDrives, isOnline),
     raw: { totalBytes: totalSizeBytesOf(reports), freeBytes: roomBytesOf(reports) },
@@ -91,8 +86,21 @@ export function figuresOf({ map, answering, metrics }: ServerAnswers, machine?: 
   };
 }
 
+/** Returns a function that says whether anything answers at a host. The gateway's own machine runs, even without disks. */
+export function runningHosts(answers: ServerAnswers, machine: string | undefined): (host: string) => boolean {
+  const nodes = drivesOf(answers.map).filter(({ number }) => answers.answering.has(number));
+  const addresses = [...answeringSuperNodes(answers), ...nodes.map(({ grpc }) => grpc)];
+  const running = new Set([machine, ...addresses.map(hostOf)]);
+  return (host) => isLocalOnly(host) || running.has(host);
+}
+
+/** Their addresses. */
+function answeringSuperNodes({ map, metrics }: ServerAnswers): readonly string[] {
+  return superNodesOf(map).flatMap(({ number, address }) => (metrics.get(superNodeName(number)) === undefined ? [] : address));
+}
+
 /** A failed DataNode counts until an operator gives it up, even after others have taken over its data. */
-function drivesOf({ nodes }: ObservedMap): readonly Node[] {
+export function drivesOf({ nodes }: ObservedMap): readonly Node[] {
   return nodes.filter((node) => standingOf(node) !== Standing.DEAD);
 }
 

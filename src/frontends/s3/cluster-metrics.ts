@@ -8,7 +8,9 @@ import { bearerIn } from "../../core/access/file-credential.ts";
 import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { mergeExpositions, metric, withNumberedLabels } from "../../core/base/metrics/exposition.ts";
 import { isSameSecret } from "../../core/base/same-secret.ts";
+import type { Place } from "../../core/cluster/membership/places.ts";
 import type { Clock, Timers } from "../../core/ports.ts";
+import type { ClusterMap } from "../../core/wire/generated/messages.ts";
 import { hasExpired } from "../iam/access-keys.ts";
 import type { Callers } from "../iam/callers.ts";
 import type { Arrival } from "../iam/condition-values.ts";
@@ -17,11 +19,12 @@ import { S3Error } from "../s3-protocol/s3-error.ts";
 import { AcceptedTokens } from "./accepted-tokens.ts";
 import type { BucketMetrics, MinioVersion } from "./bucket-metrics.ts";
 import { askServers, type ClusterFigures, figuresOf, type Probes } from "./cluster-figures.ts";
+import { machineMetrics, withPlaces } from "./machine-metrics.ts";
 import { minioGroupsAt, minioMetrics } from "./minio-metrics.ts";
 
 /** With public metrics anybody may ask, so the servers are asked at most once in this time. */
 const CACHED_MS = 1_000;
-/** How long a scrape with an accepted token waits for the users to be read. */
+/** How long a scrape of public metrics, or with an accepted token, waits for the users to be read. */
 const RECHECK_MS = 2_000;
 
 const OF_CLUSTER: readonly string[] = [
@@ -60,6 +63,8 @@ interface Parts extends MetricsAccess {
   readonly address: () => string;
   readonly callers: Callers;
   readonly buckets: BucketMetrics;
+  /** The DataNodes with the paths of their disks, as far as they are known. */
+  readonly places: () => Promise<readonly Place[]>;
   readonly clock: Clock;
   readonly timers: Timers;
   /** The metrics of the gateways on this port. Undefined: they cannot be collected now. */
@@ -69,6 +74,7 @@ interface Parts extends MetricsAccess {
 interface Collected {
   /** The metrics that have qdfs's own names. */
   readonly text: string;
+  readonly map: ClusterMap;
   readonly figures: ClusterFigures;
 }
 
@@ -116,11 +122,11 @@ export class ClusterMetrics {
   }
 
   async #answer(path: string, bearer: string | undefined, arrival: () => Arrival): Promise<TextAnswer> {
-    const { isPublic } = this.#parts;
-    if (!isPublic && (bearer === undefined || !(await this.#accepts(bearer, arrival)))) return REFUSED;
+    const hasToken = bearer !== undefined && (await this.#accepts(bearer, arrival));
+    if (!hasToken && !this.#parts.isPublic) return REFUSED;
     if (path === OF_GATEWAY) return await this.#ofGateway();
     const version = OF_BUCKETS.get(path);
-    const texts = await Promise.all([this.#ofCluster(path), version ? this.#parts.buckets.text(version) : ""]);
+    const texts = await Promise.all([this.#ofCluster(path, hasToken), version ? this.#parts.buckets.text(version) : ""]);
     const text = texts.join("").trimEnd();
     return text === "" ? EMPTY_GROUP : { status: 200, text };
   }
@@ -143,7 +149,7 @@ export class ClusterMetrics {
       if (verdict === false) this.#accepted.delete(bearer);
       else if (verdict !== undefined) this.#accepted.add(bearer, verdict.expiresAtMs);
     });
-    await (wasAccepted ? withTimeout(this.#parts.timers, RECHECK_MS, checked) : checked);
+    await (wasAccepted || this.#parts.isPublic ? withTimeout(this.#parts.timers, RECHECK_MS, checked) : checked);
     return this.#accepted.use(bearer);
   }
 
@@ -177,12 +183,14 @@ export class ClusterMetrics {
     }
   }
 
-  async #ofCluster(path: string): Promise<string> {
+  /** Even public metrics have the paths of disks only for a token. */
+  async #ofCluster(path: string, hasToken: boolean): Promise<string> {
     const groups = minioGroupsAt(path);
     const hasOwnNames = OF_CLUSTER.includes(path);
     if (groups.length === 0 && !hasOwnNames) return "";
-    const { text, figures } = await this.#recent();
-    return (hasOwnNames ? text : "") + minioMetrics(groups, figures, this.#parts.address());
+    const asked = hasToken && hasOwnNames ? this.#parts.places() : [];
+    const [{ text, map, figures }, places] = await Promise.all([this.#recent(), asked]);
+    return (hasOwnNames ? withPlaces(text, map, places) : "") + minioMetrics(groups, figures, this.#parts.address());
   }
 
   async #recent(): Promise<Collected> {
@@ -205,7 +213,9 @@ export class ClusterMetrics {
         "qdfs_server_scraped",
         "In the metrics of the whole cluster: 1 if the server gave the gateway its metrics, 0 if it did not answer.",
         [...servers].map(([name, text]) => [`{server="${name}"}`, text === undefined ? 0 : 1]),
-      ) + mergeExpositions(all.map(([name, text]) => [`server="${name}"`, text]));
-    return { text, figures: figuresOf(answers, this.#parts.machine) };
+      ) +
+      machineMetrics(answers, this.#parts.machine) +
+      mergeExpositions(all.map(([name, text]) => [`server="${name}"`, text]));
+    return { text, map: answers.map, figures: figuresOf(answers, this.#parts.machine) };
   }
 }

@@ -50,8 +50,10 @@ import { Gateway, type GatewayAuthority, type GatewayParts } from "./gateway/gat
 import { openKeys } from "./gateway/open-keys.ts";
 import type { News, Siblings } from "./gateway/siblings.ts";
 import { Health } from "./health.ts";
+import { knownPlaces } from "./known-places.ts";
 import { listenOn } from "./listen-on.ts";
 import { RequestLog, requestLogMetrics } from "./log/request-log.ts";
+import { ownMachineMetrics } from "./machine-metrics.ts";
 import { MirrorMetrics } from "./mirror/metrics.ts";
 import { PortReporter } from "./port-reporter.ts";
 import { ProvisionMetrics } from "./provision-metrics.ts";
@@ -299,6 +301,7 @@ class S3Listener {
       clock: runtime.clock,
       timers: runtime.timers,
       buckets: this.#buckets,
+      places: knownPlaces(client, runtime),
       machine: options.machine,
       address: () => formatAddress(options.machine ?? (isWildcard(options.host) ? "127.0.0.1" : options.host), this.#port),
       own: () => this.#portMetrics(),
@@ -431,11 +434,13 @@ class S3Listener {
 
   /** The metrics of all gateways on the port. */
   async #portMetrics(): Promise<string | undefined> {
-    const { siblings } = this.#options;
+    const { siblings, machine } = this.#options;
     const text = siblings === undefined ? this.#ownMetrics() + gatewayCountMetrics(1, 0) : await siblings.metrics();
     if (text === undefined) return undefined;
     const ofStore = await Promise.all([this.#mirrors.text(), this.#backups.text(), this.#provision.text(), this.#buckets.text()]);
-    return text + (this.#validity ? certificateMetrics(this.#validity) : "") + ofStore.join("");
+    const ofPort =
+      ownMachineMetrics(this.#parts.client.map, machine) + (this.#validity ? certificateMetrics(this.#validity) : "");
+    return text + ofPort + ofStore.join("");
   }
 }
 

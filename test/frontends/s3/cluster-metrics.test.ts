@@ -7,6 +7,7 @@ import { mergeExpositions } from "../../../src/core/base/metrics/exposition.ts";
 import * as managing from "../../../src/frontends/iam/managing.ts";
 import { ClusterMetrics } from "../../../src/frontends/s3/cluster-metrics.ts";
 import { S3Error } from "../../../src/frontends/s3-protocol/s3-error.ts";
+import { until } from "../../support/patience.ts";
 import { ServedS3 } from "./served.ts";
 
 const scrape = ({ gateway }, bearer?) =>
@@ -18,7 +19,7 @@ function webToken(secret, claims) {
 }
 
 async function expectAllServers(answer) {
-  const text = await answer.text();
+  const text = (await answer.text()).replace(/,machine="[^"]*",place="[^"]*"/g, "");
   for (const server of ["sn-1", "dn-1"]) expect(text).toContain(`qdfs_server_scraped{server="${server}"} 1\n`);
   for (const server of ["sn-1", "dn-1", "gateway"]) expect(text).toContain(`\nprocess_cpu_seconds_total{server="${server}"} `);
   expect(text).toContain('qdfs_node_up{server="sn-1",node="dn-1"');
@@ -52,6 +53,14 @@ test("while the users cannot be read, a token keeps the result of its last check
   expect([await statusWith(unreadable), await statusWith(known), await statusWith(unreadable)]).toEqual([403, 200, 200]);
   expect(await statusWith(unreadable, "another secret")).toBe(403);
   expect([await statusWith(failing("InvalidAccessKeyId")), await statusWith(unreadable)]).toEqual([403, 403]);
+});
+
+test("public metrics do not wait long for the signer of a token", async () => {
+  const { clock, timers } = realRuntime("warn");
+  const callers = { identifyNew: () => new Promise(() => {}) };
+  const metrics = new ClusterMetrics({ isPublic: true, callers, clock, timers, own: async () => "" });
+  const bearer = `Bearer ${webToken("secret", { sub: "chief", iss: "prometheus", exp: Date.now() / 1000 + 3600 })}`;
+  expect((await metrics.answer("GET", "/minio/v2/metrics/node", () => ({}), bearer)).status).toBe(200);
 });
 
 test.each([
@@ -113,6 +122,22 @@ test("in a secure cluster, the gateway's own token opens the metrics", async () 
   await using s3 = await ServedS3.start({}, (admin) => serveUpS3(realRuntime("warn"), admin, 0, { metricsAccess }));
   await expectAllServers(await scrape(s3, "a-long-token"));
   expect((await scrape(s3, "a-long-tokem")).status).toBe(403);
+});
+
+test("samples about a DataNode name its machine, and for a token also its disk", async () => {
+  await using s3 = await ServedS3.start({ metricsAccess: { isPublic: true, token: "right" } });
+  const withToken = async () => await (await scrape(s3, "right")).text();
+  await until(async () => (await withToken()).includes(s3.root));
+  const text = await withToken();
+  const [, machine] = /^qdfs_machine_up\{machine="(.+)"\} 1$/m.exec(text);
+  const labels = `"dn-1",machine="${machine}",place="dn-1 (${machine}:${s3.root}/dn1)"}`;
+  expect(text).toContain(`\nqdfs_free_bytes{server=${labels} `);
+  expect(text).toContain(`\nqdfs_node_up{server="sn-1",node=${labels} 1\n`);
+  for (const bearer of [undefined, "wrong"]) {
+    const open = await (await scrape(s3, bearer)).text();
+    expect(open).toContain(`place="dn-1 (${machine})"`);
+    expect(open).not.toContain(s3.root);
+  }
 });
 
 test("merged metrics keep each family together", () => {
