@@ -185,7 +185,7 @@ describe("large files", () => {
     await client.put(`${root}/f`, Buffer.from(content));
     const chunks = async () => Array.from(chunksOf(await client.head(`${root}/f`)), ({ chunk }) => chunk);
     const first = await chunks();
-    expect(await uploadsOf(() => a.withFile("f", "r+", (file) => file.write("XY", 3 * CHUNK - 1)))).toHaveLength(2 * 32);
+    expect(await uploadsOf(() => a.withFile("f", "r+", (file) => file.write("XY", 3 * CHUNK - 1)))).toHaveLength(2 * 2);
     const second = await chunks();
     expect(first.map((chunk) => second.includes(chunk))).toEqual([true, true, false, false, true, true, true]);
     expect(await uploadsOf(() => a.append("f", "end"))).toHaveLength(1);
