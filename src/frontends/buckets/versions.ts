@@ -119,7 +119,7 @@ export async function* storedVersions(store: WithClient, path: Path, below?: num
   let from = below;
   for (let limit = PAGE_MIN; ; limit = Math.min(10 * limit, PAGE_MAX)) {
     const page = await keptVersions(store, path, { below: from, limit });
-    for (const version of page) yield version; // in an async generator, this is faster than `yield*`
+    yield* page;
     if (page.length < limit) return;
     from = page.at(-1)?.version;
   }

@@ -6,7 +6,7 @@ import type { NameEntry } from "../../../core/wire/generated/messages.ts";
 import { labelElements, labelsOf } from "../../../core/wire/object-labels.ts";
 import { hasBegun, NULL, ownId, storedId } from "../../buckets/versions.ts";
 import { etagOf, OWNER } from "../../s3-protocol/attributes.ts";
-import { parseId, shownVersions, storedAs } from "../../s3-protocol/find-version.ts";
+import { parseId, type ShownVersion, shownVersions, storedAs } from "../../s3-protocol/find-version.ts";
 import { invalidValue } from "../../s3-protocol/s3-error.ts";
 import { nameOf } from "../../s3-protocol/target.ts";
 import { type XmlElements, xml } from "../../s3-protocol/xml.ts";
@@ -52,7 +52,7 @@ export async function listObjectVersions(call: Call): Promise<S3Response> {
     call,
     shown.map(({ object }) => object),
   );
-  const listed = shown.map(({ kind, elements }, at) => ({ [kind]: Object.assign(elements, metadata[at]) }));
+  const listed = shown.map(({ kind, elements }, at) => ({ [kind]: { ...elements, ...metadata[at] } }));
   return { body: xml("ListVersionsResult", page, ...listed) };
 }
 
@@ -126,8 +126,8 @@ function listedItems(call: Call, entry: NameEntry, periods: Periods): readonly [
   const id = soleOperation && isKept(periods, writtenAtMs) ? ownId({ version, random: soleOperation }) : undefined;
   if (isVersioned && id === undefined) return undefined;
   if (deleted) return [];
-  const elements = elementsOf(encoder(call)(name), id ?? NULL, true, writtenAtMs);
-  addContent(elements, etagIn(entry), sizeBytes, entry.labels);
+  const attributes = { id: id ?? NULL, isLatest: true, writtenAtMs };
+  const elements = { ...elementsOf(call, name, attributes), ...contentOf(etagIn(entry), sizeBytes, entry.labels) };
   return [{ name, marker: id, kind: "Version", elements, object: { key: name, versionId: id, version } }];
 }
 
@@ -136,23 +136,26 @@ function prefixItem(call: Call, name: string): Item {
 }
 
 async function* versionsOf(call: Call, key: string, periods: Periods, below?: number): AsyncGenerator<Item, undefined> {
-  const Key = encoder(call)(key);
   for await (const { id, version, isLatest } of shownVersions(call, nameOf({ ...call.request, key }), periods, below)) {
-    const elements = elementsOf(Key, id, isLatest, version.writtenAtMs);
+    const elements = elementsOf(call, key, { id, isLatest, writtenAtMs: version.writtenAtMs });
     // The marker uses the version number even for the null version, which may be replaced before the next page is read.
-    const marker = id === NULL ? ownId(storedId(version)) : id;
-    if (version.tombstone) yield { name: key, marker, kind: "DeleteMarker", elements };
+    const item = { name: key, marker: ownId(storedId(version)) };
+    if (version.tombstone) yield { ...item, kind: "DeleteMarker", elements };
     else {
-      addContent(elements, etagOf(version), version.sizeBytes, labelsOf(version.headers));
-      yield { name: key, marker, kind: "Version", elements, object: { key, versionId: id, version: version.version } };
+      const object = { key, versionId: id, version: version.version };
+      const content = contentOf(etagOf(version), version.sizeBytes, labelsOf(version.headers));
+      yield { ...item, kind: "Version", elements: { ...elements, ...content }, object };
     }
   }
 }
 
-function elementsOf(Key: string, VersionId: string, IsLatest: boolean, writtenAtMs: number): XmlElements {
-  return { Key, VersionId, IsLatest, LastModified: new Date(writtenAtMs).toISOString(), Owner: OWNER };
+type VersionAttributes = Pick<ShownVersion, "id" | "isLatest"> & { readonly writtenAtMs: number };
+
+function elementsOf(call: Call, key: string, { id, isLatest, writtenAtMs }: VersionAttributes): XmlElements {
+  const LastModified = new Date(writtenAtMs).toISOString();
+  return { Key: encoder(call)(key), VersionId: id, IsLatest: isLatest, LastModified, Owner: OWNER };
 }
 
-function addContent(elements: XmlElements, etag: string, sizeBytes: number, labels: number | undefined): void {
-  Object.assign(elements, { ETag: `"${etag}"`, Size: sizeBytes }, labelElements(labels));
+function contentOf(etag: string, sizeBytes: number, labels: number | undefined): XmlElements {
+  return { ETag: `"${etag}"`, Size: sizeBytes, ...labelElements(labels) };
 }
