@@ -1,7 +1,8 @@
 /** Buckets on the command line: the NAME of `qdfs bucket`, and `--bucket`, which creates one before the first client comes. */
 import { Option } from "clipanion";
 import { QdfsError } from "../../core/base/errors.ts";
-import { parseDirectoryPath } from "../../core/base/path.ts";
+import { isExact, parseDirectoryPath } from "../../core/base/path.ts";
+import { typedPath } from "../../core/base/typed-path.ts";
 import { brokenNameRule, isBucketName } from "../../frontends/buckets/bucket-name.ts";
 import type { WantedBucket } from "../../host/provisioning/wanted-buckets.ts";
 
@@ -11,9 +12,22 @@ const ACCESS: ReadonlyMap<string, boolean | undefined> = new Map([
   [":private", false],
 ]);
 
+/** Also takes the spellings of S3, such as `s3://photos`. @throws QdfsError BAD_PATH */
+function parsePlace(typed: string): string {
+  return parseDirectoryPath(/^(?:s3|arn):/.test(typed) ? typedPath(typed) : typed);
+}
+
+/** The directory to which a key or a token is limited. @throws QdfsError BAD_USAGE, BAD_PATH */
+export function parsePrefix(typed: string): string {
+  if (isExact(typed) || !/[*?]/.test(typed)) return parsePlace(typed);
+  throw new QdfsError("BAD_USAGE", `--prefix takes a directory, not a pattern such as ${JSON.stringify(typed)}`, {
+    hint: "it covers everything below the directory. If the name really has * or ?, put exact: before its path",
+  });
+}
+
 /** @throws QdfsError BAD_USAGE, BAD_PATH */
 export function parseBucketName(typed: string): string {
-  const name = parseDirectoryPath(typed).slice(1);
+  const name = parsePlace(typed).slice(1);
   if (name !== "" && !name.includes("/")) return name;
   throw new QdfsError("BAD_USAGE", `${typed} is not a bucket: only top-level directories are, such as /photos`);
 }

@@ -1,4 +1,4 @@
-/** Finds the rules that S3 accepts, although they match nothing. They are not rewritten: an expiry would then delete more. Pure. */
+/** Finds the rules that S3 accepts, although they match nothing. Rewriting them could make an expiry delete more. Pure. */
 import { prefixMistake } from "../../core/base/typed-path.ts";
 import { typedOrigin } from "../../core/base/web-address.ts";
 import type { BucketSettings } from "../../core/bucket-settings/settings.ts";

@@ -306,7 +306,7 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
     await fill("S3 endpoint for clients", "https://s3.example.com/");
     await press("Use this endpoint");
     await press("rclone");
-    await page.getByText("endpoint=https://s3.example.com \\").waitFor();
+    await page.getByText("export RCLONE_CONFIG_QDFS_ENDPOINT=https://s3.example.com").waitFor();
     await expectUsable("connect");
     expect(await page.getByRole("link", { name: "Users" }).count()).toBe(0);
 

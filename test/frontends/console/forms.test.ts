@@ -82,6 +82,13 @@ test("a lifecycle rule gets a prefix that can match", async () => {
   for (const [typed, prefix] of Object.entries(stored)) expect(await save(typed)).toBe(prefix);
   for (const typed of ["logs/tmp/", "/tmp/", "s3://team/x", "*.log", "*", "a//b"])
     expect(await save(typed)).toMatch(/^prefix: This prefix would match nothing/);
+  await served.buckets.change(
+    "logs",
+    ({ lifecycle }) => ({ lifecycle: [...lifecycle, { ...lifecycle[0], id: "s3", prefix: "tmp/*" }] }),
+    "",
+  );
+  const { json: shown } = await root.call("GET lifecycle", { name: "logs" });
+  expect(shown.filter(({ warnings }) => warnings).map(({ title }) => title)).toEqual(["/logs/logs/new/", "s3"]);
 }, 60_000);
 
 test("a CORS origin is stored as browsers send it, and one from S3 that never matches is pointed out", async () => {

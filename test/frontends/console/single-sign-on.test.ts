@@ -162,6 +162,10 @@ test("a provider that is down keeps its button, gets a bounded number of calls, 
   expect((await stranger.trySignIn(ROOT_KEY.accessKey, ROOT_KEY.secretKey, from)).code).toBe("OK");
 });
 
+test("the configurations for clients name the folder that a claim selects", async () => {
+  expect((await (await signIn()).call("GET key-access")).json).toMatchObject({ folder: "/home/alice/", mayCreateBuckets: false });
+});
+
 test("links and temporary keys end within max-session, open no console, and end with a revocation", async () => {
   const alice = await signIn({ sub: "leaver" });
   const { endpoint, untilMsMax } = (await alice.call("GET sharing")).json;

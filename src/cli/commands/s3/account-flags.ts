@@ -3,12 +3,12 @@ import { randomBytes } from "node:crypto";
 import { Option } from "clipanion";
 import { validateS3Key } from "../../../core/access/s3-keys.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
-import { parseDirectoryPath } from "../../../core/base/path.ts";
 import { parseDuration } from "../../../core/base/units.ts";
 import type { AccessKey } from "../../../frontends/iam/keys/open-keys.ts";
 import type { WantedKey } from "../../../frontends/iam/keys/s3-keys.ts";
 import { secretOfVariable } from "../../../host/local/small-file.ts";
 import { ClientCommand } from "../../base/base-command.ts";
+import { parsePrefix } from "../../flags/bucket-flag.ts";
 import { SECRET_ENV } from "../../serve/s3-access.ts";
 
 const ROLES = ["reader", "editor", "writer", "admin", "gateway"] as const;
@@ -54,7 +54,7 @@ export abstract class CreateAccountCommand extends ClientCommand {
     return {
       name: this.name ?? `${role}-${randomBytes(2).toString("hex")}`,
       role,
-      prefixes: (this.prefix ?? ["/"]).map(parseDirectoryPath),
+      prefixes: (this.prefix ?? ["/"]).map(parsePrefix),
       untilMs: 0,
       policies: this.policies,
       signatureV2: this.signatureV2,

@@ -1,6 +1,7 @@
 /** The web console's API calls for a bucket's lifecycle rules, CORS rules, notifications and default retention. */
 
-import { typedPrefix } from "../../../core/base/typed-path.ts";
+import { ignoreFailure } from "../../../core/base/errors.ts";
+import { prefixMistake, typedPrefix } from "../../../core/base/typed-path.ts";
 import { requestedLock } from "../../../core/bucket-settings/binding.ts";
 import type { BucketSettings } from "../../../core/bucket-settings/settings.ts";
 import { checkedMode, defaultRetention } from "../../s3/gateway/object-lock.ts";
@@ -14,8 +15,15 @@ import { LIFECYCLE_FORM } from "./lifecycle-form.ts";
 import { text } from "./query.ts";
 import { shownRules, withoutRule, withRule } from "./rule-form.ts";
 
-export async function lifecycleRules({ buckets }: ConsoleRequest, name: string): Promise<readonly ShownRule[]> {
-  return shownRules(LIFECYCLE_FORM, (await buckets.requireCurrent(name)).lifecycle);
+export async function lifecycleRules(request: ConsoleRequest, name: string): Promise<readonly ShownRule[]> {
+  const rules: ShownRule[] = [];
+  for (const rule of shownRules(LIFECYCLE_FORM, (await request.buckets.requireCurrent(name)).lifecycle)) {
+    const { prefix = "" } = rule.fields;
+    const mistake = prefixMistake(prefix, name);
+    const isDoubtful = mistake !== undefined && (await isInUse(request, `/${name}/${prefix}`).catch(ignoreFailure)) === false;
+    rules.push(isDoubtful ? { ...rule, warnings: [`the rule ${rule.title} may match nothing. ${mistake.slice(0, -1)}`] } : rule);
+  }
+  return rules;
 }
 
 export async function putLifecycleRule(request: ConsoleRequest, name: string): Promise<object> {
@@ -28,9 +36,8 @@ export async function putLifecycleRule(request: ConsoleRequest, name: string): P
 async function checkedPrefix(request: ConsoleRequest, name: string, typed: string): Promise<string> {
   const { prefix, mistake } = typedPrefix(typed, name);
   if (mistake === undefined || (await isInUse(request, `/${name}/${prefix}`))) return prefix;
-  const advice = typed.trim().startsWith(`${name}/`)
-    ? ` For a folder that is also called ${name}, write /${name}/${prefix}.`
-    : "";
+  const choices = ` Write ${prefix.slice(name.length + 1) || "nothing"}, or /${name}/${prefix} if the bucket has a folder called ${name}.`;
+  const advice = typed.trim().startsWith(`${name}/`) ? choices : "";
   throw fieldError("prefix", `This prefix would match nothing. ${mistake}${advice}`);
 }
 

@@ -3,7 +3,6 @@
 import { useEffect } from "preact/hooks";
 import { formatMany } from "../../../../core/base/units.ts";
 import type { BucketPolicy, Retention } from "../../models/admin-model.ts";
-import { capital } from "../../models/capital.ts";
 import type { MeasuredBucket } from "../../models/model.ts";
 import { ConfirmButton } from "../common/dialog.tsx";
 import { Choice, type Fields, Form, Input, type Question, TextArea } from "../common/form.tsx";
@@ -23,7 +22,7 @@ export function RetentionSetting({ bucket: { name, versions, allowed } }: { read
   const { mode, period, unit } = answer.fields;
   const value = (
     <>
-      {mode === "" ? "None" : `${capital(mode.toLowerCase())}, ${formatMany(Number(period), unit.slice(0, -1))}`}
+      {mode === "" ? "None" : `${mode[0] + mode.slice(1).toLowerCase()}, ${formatMany(Number(period), unit.slice(0, -1))}`}
       <small>Object lock {versions === "off" ? "needs versioning" : answer.hasObjectLock ? "is on" : "is off"}.</small>
     </>
   );

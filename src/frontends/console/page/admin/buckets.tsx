@@ -3,7 +3,6 @@
 import { formatCount, formatRoundSize, formatSize } from "../../../../core/base/units.ts";
 import { publicLabel, type Reach, reachesAnything } from "../../../../core/views/reach.ts";
 import type { BucketSize } from "../../models/admin-model.ts";
-import { capital } from "../../models/capital.ts";
 import type { Bucket } from "../../models/model.ts";
 import { Loaded } from "../common/loaded.tsx";
 import { NewBucket } from "../common/new-bucket.tsx";
@@ -74,7 +73,7 @@ export function Buckets() {
                         {quotaBytes === undefined ? "–" : quotaBytes === null ? "None" : formatRoundSize(quotaBytes)}
                       </td>
                       <td class="access">{access ? <PublicCell reach={everybody} /> : "–"}</td>
-                      <td class="wide">{versions ? capital(versions) : "–"}</td>
+                      <td class="wide">{versions ? { on: "On", off: "Off" }[versions] : "–"}</td>
                       <td class="soft wide">{createdAtMs > 0 ? when(createdAtMs) : ""}</td>
                       <td class="wide">
                         <a href={routeOf("files", `/${name}`)} aria-label={`Browse ${name}`}>

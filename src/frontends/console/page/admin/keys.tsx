@@ -86,12 +86,7 @@ function KeyList({ answer, again }: { readonly answer: Keys; readonly again: () 
   };
   const form = (close: () => void) => (
     <Form action="Create" onSubmit={(fields) => create(fields).then(close)} onCancel={close}>
-      <Input
-        label="Name"
-        name="name"
-        isRequired
-        hint="The user or program that will use the key, without spaces, as in backup-laptop."
-      />
+      <Input label="Name" name="name" isRequired hint="The user or program that will use the key, without spaces." />
       {answer.canLimit ? (
         <Limits />
       ) : (
