@@ -5,6 +5,7 @@ import { join } from "node:path";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { scratch, startSmallCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+import { patientClient } from "../../support/patient-client.ts";
 
 let cluster: LocalCluster;
 beforeAll(async () => {
@@ -48,6 +49,18 @@ test("a directory can be listed, read and restored as it was at a time", async (
   await cluster.ok(["rm", "-r", "/t"]);
   await cluster.ok(["restore", "-r", "/t"]);
   expect(await paths("ls", "-r", "/t")).toContain("/t/d/deep");
+});
+
+test("the pages of a past listing have every directory, also beside a file of the same or a longer name", async () => {
+  const client = await patientClient({ addresses: [cluster.address] });
+  for (const name of ["d", "d.txt", "d/x", "e.txt", "e/x"]) await client.put(`/paged/${name}`, Buffer.from(name));
+  await client.close();
+  await Bun.sleep(50);
+  const list = ["ls", "--at", new Date().toISOString(), "--limit", "1", "/paged", "--after"];
+  const pages: string[][] = [];
+  for (const after of ["a", "d", "d.txt", "e"])
+    pages.push((await cluster.rows<{ path: string }>([...list, `/paged/${after}`])).map(({ path }) => path));
+  expect(pages).toEqual([["/paged/d", "/paged/d"], ["/paged/d.txt"], ["/paged/e"], ["/paged/e.txt"]]);
 });
 
 test("a download of the past that lacks a purged file fetches the others, and fails", async () => {

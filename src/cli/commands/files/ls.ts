@@ -236,12 +236,14 @@ async function* entriesAfter(after: Path, entries: AsyncIterable<ListEntry>): As
   for await (const entry of entries) if (compareUtf8(entry.path, after) > 0) yield entry;
 }
 
+/** A file and a directory of one name stay together, because `--after` skips both. */
 async function* firstOf(entries: AsyncIterable<ListEntry>, limit = Number.POSITIVE_INFINITY): AsyncIterable<ListEntry> {
-  let left = limit;
+  let [left, last] = [limit, ""];
   for await (const entry of entries) {
+    if (left <= 0 && entry.path !== last) return;
     yield entry;
     left -= 1;
-    if (left <= 0) return;
+    last = entry.path;
   }
 }
 
@@ -252,14 +254,17 @@ async function* newest(entries: AsyncIterable<ListEntry>, limit?: number): Async
 
 /** The direct children of the directory: deeper entries are collapsed into one entry per subdirectory. */
 async function* direct(prefix: Path, entries: AsyncIterable<ListEntry>): AsyncIterable<ListEntry> {
+  const children: ListEntry[] = [];
   let last = "";
   for await (const entry of entries) {
     const [first = "", ...below] = segmentsBelow(prefix, entry.path);
     const path = unmarked(`${markerOf(prefix)}${first}/`);
-    if (below.length === 0 && !entry.directory) yield entry;
-    else if (path !== last) yield { ...DIRECTORY, path };
+    if (below.length === 0 && !entry.directory) children.push(entry);
+    else if (path !== last) children.push({ ...DIRECTORY, path });
     if (below.length > 0 || entry.directory) last = path;
   }
+  // `d/x` comes after `d.txt`, but `d` must come before it, or `--after` would skip it.
+  yield* children.sort((a, b) => compareUtf8(a.path, b.path));
 }
 
 const DIRECTORY = {
