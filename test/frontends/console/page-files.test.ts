@@ -25,3 +25,14 @@ test("the scripts of the other views are imported from the directory of the firs
   const imported = scripts.flatMap((path) => matchesIn(path, /(?:from|import\(?)"([^"]+\.js)"/g));
   expect(new Set(imported)).toEqual(new Set(scripts.map((path) => path.replace("/page/", "./"))));
 });
+
+test("no view takes a missing answer for an empty one, which `Loaded` would have shown as loading or failed", async () => {
+  const cwd = `${import.meta.dir}/../../../src/frontends/console/page`;
+  const withDefault = /\banswer((: \w+)? =|(\?\.\w+)* (\?\?|\|\|)) (\[\]|\{\})/;
+  const paths = [...new Bun.Glob("**/*.{ts,tsx}").scanSync({ cwd })];
+  const lines = await Promise.all(
+    paths.map(async (path) => (await Bun.file(`${cwd}/${path}`).text()).split("\n").map((line) => `${path}: ${line}`)),
+  );
+  expect(paths).toContain("common/loaded.tsx");
+  expect(lines.flat().filter((line) => withDefault.test(line))).toEqual([]);
+});

@@ -7,7 +7,7 @@ import { Icon, type IconName, Logo } from "./common/icons.tsx";
 import { State } from "./common/parts.tsx";
 import { useSession } from "./common/session.ts";
 import { Tray } from "./files/tray.tsx";
-import { SignOut } from "./sign-in.tsx";
+import { useSignOut } from "./sign-in.tsx";
 
 interface View {
   /** The first segment of the view's route, after `#/`. */
@@ -51,7 +51,8 @@ export function Frame({ status, isStale, view, place, children }: FrameProps) {
   const keys = useRef<HTMLDialogElement>(null);
   const main = useRef<HTMLElement>(null);
   const session = useSession();
-  const { user } = session;
+  const { user, displayName = user } = session;
+  const [signOut, stillSignedIn] = useSignOut();
   const views = viewsFor(session).filter(({ id }) => id !== "quorum" || status === undefined || !isSingleNode(status));
   useKeys(views, () => keys.current?.showModal());
   const shownPlace = useRef(place);
@@ -82,7 +83,14 @@ export function Frame({ status, isStale, view, place, children }: FrameProps) {
           {status && (
             <State severity={isStale ? "warning" : status.headline.severity}>{isStale ? "Unknown" : status.headline.short}</State>
           )}
-          {user !== undefined && <SignOut user={user} displayName={session.displayName} />}
+          {user !== undefined && (
+            <p class="account">
+              <span title={`Signed in as ${user}`}>{displayName}</span>
+              <button type="button" class="bare" onClick={signOut}>
+                Sign out
+              </button>
+            </p>
+          )}
         </div>
         <nav aria-label="Views">
           <ul>
@@ -109,6 +117,7 @@ export function Frame({ status, isStale, view, place, children }: FrameProps) {
         <div class="view">{children}</div>
         <Tray />
       </main>
+      {stillSignedIn}
       <dialog ref={keys} aria-label="Shortcuts">
         <h2>Shortcuts</h2>
         <dl>

@@ -1,6 +1,6 @@
 /** The sign-in form and the sign-out button of a web console that other machines can reach. */
 
-import { render } from "preact";
+import { type ComponentChildren, render } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { SignInProvider } from "../models/model.ts";
 import { Confirmation } from "./common/dialog.tsx";
@@ -124,32 +124,24 @@ function ProviderButtons({
 
 const SIGN_OUT_MS = 10_000;
 
-/** Only the server can delete the cookie, so the user must learn if it has not. */
-export function SignOut({ user, displayName = user }: { readonly user: string; readonly displayName?: string }) {
+async function signOut(): Promise<void> {
+  await ask("sign-out", {}, { method: "POST", signal: AbortSignal.timeout(SIGN_OUT_MS) });
+  location.reload();
+}
+
+/** Returns the action of the button, and the dialog that reports its failure. Only the server can delete the cookie. */
+export function useSignOut(): readonly [start: () => void, dialog: ComponentChildren] {
   const [failure, fail] = useState<string>();
-  const signOut = async (): Promise<void> => {
-    await ask("sign-out", {}, { method: "POST", signal: AbortSignal.timeout(SIGN_OUT_MS) });
-    location.reload();
-  };
-  return (
-    <>
-      <p class="account">
-        <span title={`Signed in as ${user}`}>{displayName}</span>
-        <button type="button" class="bare" onClick={() => signOut().catch((error: unknown) => fail(reasonOf(error)))}>
-          Sign out
-        </button>
-      </p>
-      {failure !== undefined && (
-        <Confirmation
-          title="You are still signed in"
-          action="Try again"
-          undo="If you have to leave, delete the cookies of this site in your browser."
-          onConfirm={signOut}
-          onClose={() => fail(undefined)}
-        >
-          <p>{failure} Whoever uses this browser next has your access.</p>
-        </Confirmation>
-      )}
-    </>
+  const dialog = failure !== undefined && (
+    <Confirmation
+      title="You are still signed in"
+      action="Try again"
+      undo="If you have to leave, delete the cookies of this site in your browser."
+      onConfirm={signOut}
+      onClose={() => fail(undefined)}
+    >
+      <p>{failure} Whoever uses this browser next has your access.</p>
+    </Confirmation>
   );
+  return [() => void signOut().catch((error: unknown) => fail(reasonOf(error))), dialog];
 }
