@@ -5,8 +5,8 @@ import type { Session, Status } from "../models/model.ts";
 import { isSingleNode } from "./cluster/overview.tsx";
 import { Icon, type IconName, Logo } from "./common/icons.tsx";
 import { State } from "./common/parts.tsx";
+import { useAnswer } from "./common/server.ts";
 import { useSession } from "./common/session.ts";
-import { Tray } from "./files/tray.tsx";
 import { useSignOut } from "./sign-in.tsx";
 
 interface View {
@@ -55,6 +55,11 @@ export function Frame({ status, isStale, view, place, children }: FrameProps) {
   const [signOut, stillSignedIn] = useSignOut();
   const views = viewsFor(session).filter(({ id }) => id !== "quorum" || status === undefined || !isSingleNode(status));
   useKeys(views, () => keys.current?.showModal());
+  // Only the views of files start what the tray shows, so the first page does not load it.
+  const hasTray = useRef(false);
+  hasTray.current ||= view === "files";
+  const Tray = useAnswer(`${hasTray.current}`, async () => (hasTray.current ? await import("./files/tray.tsx") : null)).answer
+    ?.Tray;
   const shownPlace = useRef(place);
   useLayoutEffect(() => {
     if (shownPlace.current === place) return;
@@ -115,7 +120,7 @@ export function Frame({ status, isStale, view, place, children }: FrameProps) {
       </header>
       <main ref={main} tabIndex={-1}>
         <div class="view">{children}</div>
-        <Tray />
+        {Tray && <Tray />}
       </main>
       {stillSignedIn}
       <dialog ref={keys} aria-label="Shortcuts">
