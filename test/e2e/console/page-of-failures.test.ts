@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import type { Page } from "playwright-core";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { BROWSER, flawsOf, TestBrowser } from "../../frontends/console/browser.ts";
-import { putText, startCluster } from "../../support/harness.ts";
+import { putText, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 
 describe.if(LONG && BROWSER !== undefined)("the page of a cluster with killed nodes", () => {
@@ -44,7 +44,12 @@ describe.if(LONG && BROWSER !== undefined)("the page of a cluster with killed no
     await open("nodes/dn-3");
     await see("1 file, 3 B");
     await seeRow("/notes/a.txt 3 B held");
-    await seeRow(/^dn-1 nas1:\/.* ms/);
+    // Only a peer that has coordinated a write has measured it.
+    let puts = 0;
+    await until(async () => {
+      await putText(cluster, `/notes/busy/${puts++}`, "more");
+      return (await page.getByRole("row", { name: /^dn-\d nas\d:\/.* ms/ }).count()) > 0;
+    }, "a latency");
     await cluster.node(2).stop("SIGKILL");
     await seeRow("/notes/a.txt 3 B unknown");
     expect(await text()).not.toMatch(/latency|\d ms/i);

@@ -34,9 +34,9 @@ afterAll(async () => {
   await cluster?.stop();
 });
 
-async function preview(spec: string): Promise<QuorumPreview> {
+async function preview(spec: string, of: LocalCluster = cluster): Promise<QuorumPreview> {
   const { n, w, r } = parseQuorumSpec(spec);
-  return await (await fetch(`http://${cluster.supernode.ready.http}/api/quorum?n=${n}&w=${w}&r=${r}`)).json();
+  return await (await fetch(`http://${of.supernode.ready.http}/api/quorum?n=${n}&w=${w}&r=${r}`)).json();
 }
 
 function replicasAt(path: string): readonly number[] {
@@ -90,18 +90,22 @@ describe.each(CODES)("with %s", (code) => {
     await cluster.waitFor(({ state }) => state === "ok");
     if (code !== "copies") await cluster.ok(["storage", "--until-done"]);
   });
+});
 
-  test.if(LONG)("a fourth copy takes about the space that its preview says", async () => {
-    const spec = "n=4,w=3,r=2";
-    const { current, selected } = await preview(spec);
-    const addedBytes = (selected?.diskBytes ?? Number.NaN) - (current.diskBytes ?? Number.NaN);
-    // Shards are not copied, so with a code only the small files grow.
-    expect(Math.round(addedBytes / LARGE.length)).toBe(code === "copies" ? 1 : 0);
-    await cluster.ok(["quorum", "set", spec]);
-    const errorBytes = async () => Math.abs(((await preview(spec)).current.diskBytes ?? 0) - (selected?.diskBytes ?? 0));
-    await until(async () => (await errorBytes()) < LARGE.length / 4, "the disks hold what the preview has said");
-    await cluster.ok(["quorum", "set", "majority"]);
-  });
+// Each code gets a new cluster, because the copies that a lower N leaves behind would count for a while.
+test.if(LONG).each(["copies", "2+2"])("with %s, a fourth copy takes about the space that its preview says", async (code) => {
+  await using own = await startCluster({ nodes: 4, superFlags: ["--expect", "4"] });
+  await own.ok(["put", "-", "/large"], { stdin: LARGE });
+  if (code !== "copies") await own.ok(["storage", "set", code, "--drop-copies-after", "0", "--until-done"]);
+  const spec = "n=4,w=3,r=2";
+  /** In multiples of the file's size. */
+  const space = async (column: "current" | "selected"): Promise<number> =>
+    Math.round((2 * ((await preview(spec, own))[column]?.diskBytes ?? Number.NaN)) / LARGE.length) / 2;
+  const [before, after] = code === "copies" ? [3, 4] : [2, 2];
+  await until(async () => (await space("current")) === before, "the DataNodes have reported the file");
+  expect(await space("selected")).toBe(after);
+  await own.ok(["quorum", "set", spec]);
+  await until(async () => (await space("current")) === after, "the disks hold what the preview has said");
 });
 
 test("a quorum that the command refuses has no plan, and the same reason", async () => {

@@ -65,7 +65,7 @@ test("the list of nodes says where each one runs, and has the SuperNodes", () =>
 
 test("full disks are called full, and none is said to leave the cluster without an outage", () => {
   for (const node of statusOf(observationsOf({ full: [1, 2, 3, 4] })).nodes) {
-    expect(node).toMatchObject({ severity: "warning", state: "full", isFull: true });
+    expect(node).toMatchObject({ severity: "warning", state: "up, full", isFull: true });
     expect(node.ifItDied).toBe("no further outage");
   }
 });

@@ -26,7 +26,7 @@ import { codeFinding } from "../../../core/doctor/shards.ts";
 import { backupFindings } from "../../../core/doctor/store-backups.ts";
 import { observedSuperNodes } from "../../../core/doctor/supernodes.ts";
 import { spareOf } from "../../../core/register/redundancy.ts";
-import { nodeRow } from "../../../core/views/cluster.ts";
+import { formatNodeState, type NodeRow, nodeRow } from "../../../core/views/cluster.ts";
 import { layoutOf } from "../../../core/views/layout-figures.ts";
 import { formatLeader, formatMayFail, formatSuperNodeState, superNodeRows } from "../../../core/views/supernodes.ts";
 import { type Node as MapNode, NodeState } from "../../../core/wire/generated/messages.ts";
@@ -221,6 +221,12 @@ function shownCommand(line: string): Command {
   return { command, remark: capital(remark) };
 }
 
+/** What a DataNode that answers says about its disk is newer than the status. */
+function formatOwnState(row: NodeRow | undefined, { full = false }: MapNode): string {
+  if (row === undefined) return full ? "up, full" : "up";
+  return formatNodeState({ ...row, full });
+}
+
 function shownNode({ map, nodes, status }: Observations, member: MapNode, ifItDied: string | undefined): Node {
   const { number, zone } = member;
   const found = status?.nodes.find(({ node }) => node.number === number);
@@ -238,7 +244,7 @@ function shownNode({ map, nodes, status }: Observations, member: MapNode, ifItDi
     answers,
     zone,
     severity: answers && silence === undefined && !member.full ? "note" : "warning",
-    state: silence?.words[0] ?? (answers ? (member.full ? "full" : (row?.state ?? "up")) : "does not answer"),
+    state: silence?.words[0] ?? (answers ? formatOwnState(row, member) : "does not answer"),
     opsPerSec: reported?.opsPerSec ?? null,
     behind: reported?.catchingUp ?? null,
     usedBytes: reported?.usedBytes ?? null,
