@@ -57,7 +57,7 @@ export function Nodes({ status }: { readonly status: Status }) {
       <td class="number wide">{node.opsPerSec === null ? "unknown" : formatCount(Math.round(node.opsPerSec))}</td>
       {hasPeers && <td class="number">{milliseconds(storeMs(node))}</td>}
       {hasPeers && <td class="number wide">{node.behind === null ? "unknown" : formatMany(node.behind, "change")}</td>}
-      <td class="wide">
+      <td class="wide disk">
         <Disk {...node} />
       </td>
       <td>{node.ifItDied}</td>
@@ -160,7 +160,7 @@ export function OneNode({ status, id }: { readonly status: Status; readonly id: 
           <dt>Impact if it fails</dt>
           <dd>
             {ifItDied ?? "it is already down"}
-            {hasPeers && <small>in addition to current failures</small>}
+            {hasPeers && node.answers && <small>in addition to current failures</small>}
           </dd>
         </div>
         <div>
