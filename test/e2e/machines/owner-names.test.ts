@@ -51,3 +51,23 @@ test.if(WITH_MACHINES)("status and doctor name disks and a dead machine, and com
   expect(doctor).toContain("> qdfs replace node3");
   expect((await node1.rows(["replace", `node3:${disk}`, "--dry-run"]))[0].nodes).toEqual([id]);
 });
+
+test.if(WITH_MACHINES)("a restart logs no failed heartbeats, and a disk is replaced by its path", async () => {
+  await using network = await TestNetwork.create(1);
+  const [machine] = network.machines;
+  const list = [`${network.mount}/data{1...3}`];
+  await machine.start(list).ready;
+  await untilSettled(machine, 3);
+  const { id } = (await machine.rows(["nodes"])).find(({ directory }) => directory === `${network.mount}/data2`);
+  await machine.stop();
+  const again = machine.start(list);
+  await again.ready;
+  expect(again.log()).not.toMatch(/warn .*(heartbeat|stored cluster map)/);
+
+  await machine.stop();
+  machine.wipe("data2");
+  await machine.start(list).ready;
+  const { stdout, stderr } = await machine.run(["replace", `${network.mount}/data2`]);
+  expect(stdout.toString()).toStartWith(`${id} was replaced by dn-4`);
+  expect(stderr.split("\n").length).toBeLessThanOrEqual(SCREEN_LINES);
+});

@@ -89,8 +89,8 @@ export function nodesAt({ nodes }: ClusterMap, address: string): readonly Node[]
 }
 
 /**
- * A line with the addresses and disks of the DataNodes that a message names, or undefined if there is nothing to add. The message itself
- * is not rewritten, because it may contain file names and commands.
+ * A line with the addresses and disks of the DataNodes that a message names, or undefined if there is nothing to add. The message
+ * itself is not rewritten, because it may contain file names and commands.
  */
 export function addressLegend(message: string, map: ClusterMap): string | undefined {
   const words = new Set(message.match(/[\w/-]+/g));
