@@ -249,9 +249,9 @@ export class Purge {
       },
     });
     // A dry run only counts unfinished uploads here, so it need not read the heads of all large files.
-    const { prefix, dryRun } = this.#scope;
+    const { dryRun } = this.#scope;
     const groups = orphans.suspects(
-      (owner, row) => (!dryRun || orphans.mayBeUnfinished(row)) && isAtOrBelow(fileOf(owner), prefix),
+      (owner, row) => (!dryRun || orphans.mayBeUnfinished(row)) && isAtOrBelow(fileOf(owner), this.#scope.prefix),
     );
     await forEach(groups, (group) => this.#collect(group, batch, { whileProposing: "wait" }));
     if (!this.#isStopped()) await batch.flush();
