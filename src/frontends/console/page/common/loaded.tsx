@@ -12,7 +12,7 @@ interface LoadedProps<Answer> {
   readonly children: (answer: Answer) => ComponentChildren;
 }
 
-/** Shows that an answer is loading, why there is none, or the answer. A stale one fades, with all that follows it in its parent. */
+/** Shows that an answer is loading, why there is none, or the answer. A stale one fades, as do its later siblings. */
 export function Loaded<Answer>({ from: { answer, failure, stale, atMs }, doing = "Loading", children }: LoadedProps<Answer>) {
   const known = answer === undefined ? stale : answer;
   if (known === undefined) return failure === undefined ? <p class="soft loading">{doing} …</p> : <Failure>{failure}</Failure>;
