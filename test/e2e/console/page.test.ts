@@ -402,7 +402,7 @@ describe.if(LONG && BROWSER !== undefined)("the page of one machine", () => {
     const { s3, page, press, expectUsable, createKey } = one;
     await s3.send("PUT", "/photos");
     await press("New key");
-    await page.getByText("may read, change and delete all buckets").waitFor();
+    await page.getByText("may read, change and delete the objects of all buckets").waitFor();
     expect(await page.locator("main select").count()).toBe(0);
     const { secretKey, statusOf } = await createKey("camera");
     await expectUsable();
