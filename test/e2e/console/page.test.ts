@@ -435,10 +435,15 @@ describe.if(LONG && BROWSER !== undefined)("the page of one machine", () => {
 
     await press("Done");
     await press("New key");
+    // Once its own poll is refused, the page shows nothing but the reason, so that poll must wait for the dialog.
+    await page.route(/api\/(session|status)/, (route) => route.abort());
+    await page.getByText("The data shown is from").waitFor();
     await new S3Keys(s3.client, runtime).revoke("s3-of-up");
     await page.getByLabel("Name").fill("late");
     await press("Create");
     await page.getByRole("alert").getByText("has been revoked").waitFor();
+    await page.unroute(/api\/(session|status)/);
+    await page.getByRole("heading", { name: "has been revoked" }).waitFor();
     const content = new URL("/api/content?path=/photos/a", page.url()).href;
     await until(async () => (await page.request.get(content)).status() === 401, "the page gives no files either");
   });
