@@ -6,6 +6,7 @@ import { SERVERS, settingsOf } from "../src/cli/config/settings.ts";
 import { VERBS } from "../src/cli/entry/verbs.ts";
 import { syntaxOf } from "../src/cli/help/help.ts";
 import { runnablesOf } from "../src/cli/parsing/subcommands.ts";
+import { FINDING_KINDS } from "../src/core/doctor/kinds.ts";
 import { DESCRIBED_VARIABLES } from "../src/tools/reference/environment.ts";
 import { metricsIn } from "../src/tools/reference/metrics.ts";
 import { referencePages } from "../src/tools/reference/pages.ts";
@@ -56,6 +57,17 @@ test("every metric that the source, an alert or the dashboard names is in the re
   );
   expect(named.filter((name) => !known.includes(name))).toEqual([]);
   expect(metrics.filter(({ help }) => help === "")).toEqual([]);
+});
+
+test("the table of findings has the kinds that backups store, and no kind that nothing reports", () => {
+  const kinds = Object.keys(FINDING_KINDS);
+  const stored = found(/(?<=(?:kind:|RULES_UNKNOWN =) ")backup-[a-z-]+/g);
+  expect(stored).toContain("backup-damaged");
+  expect(stored.filter((kind) => !kinds.includes(kind))).toEqual([]);
+  const others = sources.filter(({ text }) => !text.includes("FINDING_KINDS"));
+  const isNamed = (word: string) => others.some(({ text }) => text.includes(`"${word}"`) || text.includes(`  ${word}: `));
+  // The kinds of a disk's faults are put together.
+  expect(kinds.filter((kind) => !isNamed(kind) && !isNamed(kind.replace(/^disk-/, "")))).toEqual([]);
 });
 
 /** systemd sets them, or qdfs for its own processes, or qdfs writes them into a file of secrets. */

@@ -1,9 +1,11 @@
 /** Findings about a secure cluster: tokens that expire soon, have expired or are not used. */
+
 import { shellCommand } from "../base/shell.ts";
 import { formatDuration, formatMany } from "../base/units.ts";
 import { isRootAccount, isUsersAccount, SECRET_ACCOUNT } from "../cluster/accounts.ts";
 import { labelIn } from "../cluster/membership/machines.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
+import type { FindingKind } from "./kinds.ts";
 import type { KnownAccount, Observations } from "./observations.ts";
 
 /** Tokens that nobody has used for this long are reported, and those in use that expire within this time. */
@@ -63,7 +65,7 @@ function endingFinding({ name, role, prefixes, s3, leftMs = 0 }: KnownAccount): 
   });
 }
 
-function revocable(kind: string, tokens: readonly KnownAccount[], what: string, remark = ""): readonly DoctorFinding[] {
+function revocable(kind: FindingKind, tokens: readonly KnownAccount[], what: string, remark = ""): readonly DoctorFinding[] {
   if (tokens.length === 0) return [];
   const names = tokens.map(({ name }) => name);
   const fix = names.length === 1 ? names : ["NAME"];

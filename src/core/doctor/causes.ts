@@ -2,11 +2,13 @@
  * A DataNode that is down has several consequences, and each of them is a finding. Scripts get them all. People get one finding
  * for the cause, which lists the consequences.
  */
+
 import { andList } from "../base/text.ts";
 import { type DoctorFinding, SEVERITIES } from "./finding.ts";
+import type { FindingKind } from "./kinds.ts";
 
-const CAUSES: ReadonlySet<string> = new Set(["machine-down", "node-down", "node-unreachable", "disk-refused", "elsewhere"]);
-const CONSEQUENCES: ReadonlySet<string> = new Set(["unwritable", "unreadable", "no-copy", "below-n", "exposed", "shards-kept"]);
+const CAUSES = new Set<FindingKind>(["machine-down", "node-down", "node-unreachable", "disk-refused", "elsewhere"]);
+const CONSEQUENCES = new Set<FindingKind>(["unwritable", "unreadable", "no-copy", "below-n", "exposed", "shards-kept"]);
 
 /** `findings`: those of diagnose.ts, worst first. */
 export function byCause(findings: readonly DoctorFinding[]): readonly DoctorFinding[] {

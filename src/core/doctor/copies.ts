@@ -11,6 +11,7 @@ import { placeable } from "../cluster/map/standing.ts";
 import { addition, moreCopies, moreMachines } from "./disk-advice.ts";
 import { awayIn, exposures, hostExposures, type Outcome, outcomeOf, shortOf } from "./exposure.ts";
 import { DOCTOR_EXAMPLES_MAX, type DoctorFinding, finding, nodeList } from "./finding.ts";
+import type { FindingKind } from "./kinds.ts";
 import { wayOf } from "./launch.ts";
 import { answering, filesIn, formatPartitionCount, type LostVersion, type Observations, type ThinFile } from "./observations.ts";
 import { recordFindings } from "./records.ts";
@@ -61,7 +62,7 @@ function unavailable(
   const full = fullOf(observations, live);
   const fix = startHints(observations, away);
   const found: DoctorFinding[] = [];
-  const below = (kind: string, partitions: readonly number[], words: string, hints: readonly string[]): void => {
+  const below = (kind: FindingKind, partitions: readonly number[], words: string, hints: readonly string[]): void => {
     if (partitions.length === 0) return;
     const examples = [...new Set(partitions.map((partition) => formatReplicaSet(observations, partition, live)))];
     found.push(finding(kind, "critical", `${formatPartition(observations, partitions)} ${words}`, { examples, fix: hints }));

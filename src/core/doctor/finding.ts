@@ -1,10 +1,12 @@
 /** What the doctor reports: what is wrong, how bad it is, and how to fix it. */
+
 import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { shellCommand } from "../base/shell.ts";
 import { andList } from "../base/text.ts";
 import { isLoopback, parseAddress } from "../base/units.ts";
 import type { ObservedMap } from "../cluster/health/health.ts";
 import { NO_ADDRESS, nodeOf } from "../cluster/map/map.ts";
+import type { FindingKind } from "./kinds.ts";
 import { packagedSuperNode } from "./launch.ts";
 
 /** Examples that a finding lists. */
@@ -19,8 +21,7 @@ export type Severity = "critical" | "warning" | "note";
 export const SEVERITIES: readonly Severity[] = ["critical", "warning", "note"];
 
 export interface DoctorFinding {
-  /** The kind of finding, for scripts: `node-down`, `below-n`, … */
-  readonly kind: string;
+  readonly kind: FindingKind;
   readonly severity: Severity;
   /** One sentence. */
   readonly what: string;
@@ -44,7 +45,7 @@ interface Rest {
   readonly fix?: readonly string[];
 }
 
-export function finding(kind: string, severity: Severity, what: string, rest: Rest = {}): DoctorFinding {
+export function finding(kind: FindingKind, severity: Severity, what: string, rest: Rest = {}): DoctorFinding {
   const { examples = [], fix = [], count = Math.max(1, examples.length) } = rest;
   return { kind, severity, what, count, examples: examples.slice(0, DOCTOR_EXAMPLES_MAX), fix };
 }

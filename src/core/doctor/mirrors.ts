@@ -1,9 +1,11 @@
 /** Findings about the mirrors that copy buckets into this cluster. */
+
 import { shellCommand } from "../base/shell.ts";
 import { formatDuration, formatMany, formatTime } from "../base/units.ts";
 import { ADDING_GUIDE } from "../cluster/capacity/adding-guide.ts";
 import type { MirrorStatus } from "../cluster/health/mirror-status.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
+import type { FindingKind } from "./kinds.ts";
 import type { Observations } from "./observations.ts";
 
 /** As in "complete as of TIME, 4 s ago". */
@@ -39,7 +41,7 @@ function withoutKeep({ bucket, source, state, keepMs, hasVersions }: MirrorStatu
 /** Returns undefined if the mirror runs, and copies everything in time. */
 export function mirrorTrouble(mirror: MirrorStatus): DoctorFinding | undefined {
   const { bucket, source, state, problem, failedCount, failed, ageMs, ageMsMax } = mirror;
-  const warning = (kind: string, what: string, rest: Parameters<typeof finding>[3] = {}) =>
+  const warning = (kind: FindingKind, what: string, rest: Parameters<typeof finding>[3] = {}) =>
     finding(kind, "warning", `the mirror of the bucket ${bucket} ${what}. The copy is ${formatCompleteness(mirror)}`, rest);
   const end = shellCommand`qdfs mirror end ${bucket}   # or make the copy an ordinary bucket`;
   if (state === "cannot begin")

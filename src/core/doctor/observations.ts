@@ -1,6 +1,6 @@
 /**
  * The input of the doctor: what each server says about itself, what the SuperNode says about all, and what the replicas hold.
- * client/admin/examine.ts collects it.
+ * client/admin/examine.ts collects it, and frontends/doctor/examine-settings.ts adds what concerns buckets, users and webhooks.
  */
 
 import type { NodeNumber, Path } from "../base/ids.ts";
@@ -140,7 +140,7 @@ export interface Observations {
   readonly damagedRecords?: readonly Path[] | undefined;
   /** Undefined: the cluster is open, no SuperNode answers, or we are not an admin. */
   readonly accounts?: readonly KnownAccount[] | undefined;
-  /** Bucket policies whose author is gone (buckets/policy/authors.ts). Undefined: they were not checked. */
+  /** Bucket policies whose author is gone. Undefined: they were not checked. */
   readonly lapsedPolicies?: readonly { readonly what: string; readonly fix: string; readonly isOfUser?: boolean }[] | undefined;
   /** One sentence for each part of a stored policy that never matches. */
   readonly policyWarnings?: readonly string[] | undefined;
@@ -152,20 +152,20 @@ export interface Observations {
   readonly endedAllows?:
     | readonly { readonly bucket: string; readonly name: string; readonly isNameReused: boolean }[]
     | undefined;
-  /** Top-level directories that are not valid buckets (buckets/invalid-buckets.ts). Undefined: they were not checked. */
+  /** Top-level directories that are not valid buckets. Undefined: they were not checked. */
   readonly invalidBuckets?:
     | readonly { readonly path: string; readonly isListed: boolean; readonly hidesView?: true }[]
     | undefined;
   /** The restored buckets whose lifecycle rules or notifications are paused. Undefined: they were not checked. */
   readonly withPausedRules?: readonly string[] | undefined;
   readonly unfinishedRestores?: readonly UnfinishedRestore[] | undefined;
-  /** Buckets with their own `--keep` (buckets/keeping.ts). Undefined: they were not checked. */
+  /** Buckets with their own `--keep`. Undefined: they were not checked. */
   readonly keeping?: readonly KeepingBucket[] | undefined;
   /** The large files whose buckets keep only recent versions. Undefined: they were not checked. */
   readonly withFewerVersions?: readonly LargeFile[] | undefined;
-  /** Rules that do not bind all writers (buckets/unbound-rules.ts). Undefined: they were not checked. */
+  /** Rules that do not bind all writers. Undefined: they were not checked. */
   readonly unboundRules?: readonly { readonly what: string; readonly fix: string }[] | undefined;
-  /** The buckets with old data, largest first (buckets/large-trash.ts). Undefined if they were not checked. */
+  /** The buckets with old data, largest first. Undefined if they were not checked. */
   readonly bucketTrash?: readonly BucketTrash[] | undefined;
   /** The buckets whose left-out objects have not all been fetched. */
   readonly withLeftOut?: readonly string[] | undefined;

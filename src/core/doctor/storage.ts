@@ -18,6 +18,7 @@ import { NodeState, Standing } from "../wire/generated/messages.ts";
 import { formatOverCapacity } from "./capacity.ts";
 import { drain, lastResortHints, moreRoom } from "./disk-advice.ts";
 import { type DoctorFinding, finding, type Severity } from "./finding.ts";
+import type { FindingKind } from "./kinds.ts";
 import type { Observations } from "./observations.ts";
 import { salvageHints } from "./records.ts";
 
@@ -153,7 +154,7 @@ const FIXES: Readonly<Record<Exclude<AlarmKind, (typeof TOLD_ELSEWHERE)[number]>
   forged: { severity: "critical", fix: () => ["qdfs token revoke NODE   # its keys are revoked, and it exits"] },
   unreachable: { severity: "warning", fix: () => ["qdfs nodes   # shows the addresses at which DataNodes must be reached"] },
   log: { severity: "warning", fix: () => ["qdfs status"] },
-};
+} satisfies Partial<Record<FindingKind, Told>>;
 
 function rereadHints(node: string): readonly string[] {
   return [
@@ -178,5 +179,5 @@ function alarmFinding(observations: Observations, { node, alarm }: NodeAlarm): r
   const lastResort = isAboutDatabase(kind) ? lastResortHints(map, node, damaged) : [];
   const salvage = kind === "damaged-database" && hasOnlyCopies(map, node) ? salvageHints(observations) : [];
   const steps = salvage.length > 0 ? salvage : [...fix(nodeName(node)), ...lastResort];
-  return [finding(kind, severity, what, { count, examples: formatAlarm(alarm), fix: steps })];
+  return [finding(kind as FindingKind, severity, what, { count, examples: formatAlarm(alarm), fix: steps })];
 }

@@ -1,9 +1,11 @@
 /** Findings about the backups of the whole store. Having none is not a finding, because a mirror or snapshots may protect it. */
+
 import { shellCommand } from "../base/shell.ts";
 import { oneLine } from "../base/text.ts";
 import { formatDuration } from "../base/units.ts";
 import { type BackupStatus, formatExcluded, needsAttention, targetWords } from "../cluster/health/backup-status.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
+import type { FindingKind } from "./kinds.ts";
 import type { Observations } from "./observations.ts";
 
 export function backupFindings({ backups = [] }: Pick<Observations, "backups">): readonly DoctorFinding[] {
@@ -63,10 +65,16 @@ function targetFindings(backup: BackupStatus): readonly DoctorFinding[] {
   const { target, findings } = backup;
   const verify = shellCommand`qdfs backup --verify ${targetWords(backup)} --backup-key FILE   # names the files that cannot be restored`;
   const rerun = shellCommand`qdfs backup --to ${targetWords(backup)} --backup-key FILE   # checks the target again`;
+  // These kinds were stored by a run of the backup, which may have been of another version.
   return findings.map((found) =>
-    finding(found.kind, needsAttention(found) ? "warning" : "note", oneLine(`the backup in ${target}: ${found.what}`), {
-      fix: needsAttention(found) ? [found.kind === "backup-damaged" ? verify : rerun] : [],
-    }),
+    finding(
+      found.kind as FindingKind,
+      needsAttention(found) ? "warning" : "note",
+      oneLine(`the backup in ${target}: ${found.what}`),
+      {
+        fix: needsAttention(found) ? [found.kind === "backup-damaged" ? verify : rerun] : [],
+      },
+    ),
   );
 }
 

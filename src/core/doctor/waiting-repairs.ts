@@ -1,17 +1,23 @@
 /** Findings about repairs that wait, so that they do not take the disk space that clients need. */
+
 import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { type AlarmKind, formatAlarm } from "../cluster/health/alarm.ts";
 import { cancelHints } from "./changes.ts";
 import { addition } from "./disk-advice.ts";
 import { awayIn } from "./exposure.ts";
 import { type DoctorFinding, finding, nodeList } from "./finding.ts";
+import type { FindingKind } from "./kinds.ts";
 import { answering, type Observations } from "./observations.ts";
 import { giveUpHints, startHints } from "./servers.ts";
 
 export function waitingRepairFindings(observations: Observations): readonly DoctorFinding[] {
   const { map, status } = observations;
   const away = awayIn(map, answering(observations));
-  const report = (kind: AlarmKind, what: (names: string) => string, more: readonly string[]): readonly DoctorFinding[] => {
+  const report = (
+    kind: AlarmKind & FindingKind,
+    what: (names: string) => string,
+    more: readonly string[],
+  ): readonly DoctorFinding[] => {
     const raised = status?.raised.filter(({ alarm }) => alarm.kind === kind) ?? [];
     if (raised.length === 0) return [];
     const nodes: readonly NodeNumber[] = raised.map(({ node }) => node);

@@ -1,6 +1,7 @@
 import { type Block, joinBlocks } from "../markdown.ts";
 import { commandsPage } from "./commands.ts";
 import { environmentPage } from "./environment.ts";
+import { findingsPage } from "./findings.ts";
 import { limitsPage } from "./limits.ts";
 import { metricsPage } from "./metrics.ts";
 import { s3OperationsPage } from "./s3-operations.ts";
@@ -10,6 +11,7 @@ export async function referencePages(): Promise<ReadonlyMap<string, string>> {
   const pages: Readonly<Record<string, readonly Block[]>> = {
     commands: await commandsPage(),
     environment: environmentPage(),
+    findings: findingsPage(),
     limits: limitsPage(),
     metrics: metricsPage(),
     "s3-operations": s3OperationsPage(),

@@ -1,8 +1,8 @@
 /** Work must grow no faster than the number of users and buckets. These tests count operations, and measure no time. */
 import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
-import { examineSettings } from "../../../src/frontends/console/cluster/examine-settings.ts";
-import { storedPolicyWarnings } from "../../../src/frontends/iam/stored-policy-warnings.ts";
+import { examineSettings } from "../../../src/frontends/doctor/examine-settings.ts";
+import { storedPolicyWarnings } from "../../../src/frontends/doctor/stored-policy-warnings.ts";
 import * as changes from "../../../src/frontends/iam/users/changes.ts";
 import { mergeUsers } from "../../../src/frontends/iam/users/merge.ts";
 import { NO_USERS, type Users } from "../../../src/frontends/iam/users/model.ts";

@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { trashFindings } from "../../../src/core/doctor/trash.ts";
 import { hasChurn } from "../../../src/frontends/buckets/churn.ts";
-import { trashOfBuckets } from "../../../src/frontends/buckets/large-trash.ts";
 import { oldDataByBucket } from "../../../src/frontends/buckets/old-data.ts";
+import { trashOfBuckets } from "../../../src/frontends/doctor/large-trash.ts";
 import { BucketMetrics } from "../../../src/frontends/s3/bucket-metrics.ts";
 import { observationsOf } from "../../core/doctor/fakes.ts";
 import { openSite } from "../s3/mirror/site.ts";

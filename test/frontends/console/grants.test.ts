@@ -1,7 +1,7 @@
 /** Access without JSON: what the console's grants allow, and what they leave alone. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { setGrant, setGrantOfKey } from "../../../src/frontends/console/access/grant-changes.ts";
-import { examineSettings } from "../../../src/frontends/console/cluster/examine-settings.ts";
+import { examineSettings } from "../../../src/frontends/doctor/examine-settings.ts";
 import { grantsIn, NO_ACCESS, withGrant } from "../../../src/frontends/iam/grants/statements.ts";
 import * as changes from "../../../src/frontends/iam/users/changes.ts";
 import { NO_USERS } from "../../../src/frontends/iam/users/model.ts";

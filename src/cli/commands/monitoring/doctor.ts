@@ -114,7 +114,7 @@ async function examineBuckets(client: Client, observations: Observations): Promi
     readBackups(client, observations.wallMs),
   ]);
   const [{ examineSettings }, { provisionDrift }, { realRuntime }] = await Promise.all([
-    import("../../../frontends/console/cluster/examine-settings.ts"),
+    import("../../../frontends/doctor/examine-settings.ts"),
     import("../../../host/provisioning/compare.ts"),
     import("../../../adapters/runtime/runtime.ts"),
   ]);

@@ -9,7 +9,7 @@ import { BackgroundRead } from "../../buckets/background-read.ts";
 import { readBackups } from "../../buckets/backup-status.ts";
 import { shouldOfferDirectShards } from "../../buckets/direct-shards-offer.ts";
 import { Mirrors } from "../../buckets/mirrors.ts";
-import { examineSettings } from "./examine-settings.ts";
+import { examineSettings } from "../../doctor/examine-settings.ts";
 
 const KNOWN_MS = 5_000;
 /** An older result is not shown. It remains from an earlier visit, or the cluster is slow to answer. */

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { SqliteCatalogueStore } from "../../../../src/adapters/storage/supernode/catalogue-store.ts";
 import { diagnose } from "../../../../src/core/doctor/diagnose.ts";
 import { usageOf } from "../../../../src/frontends/buckets/usage.ts";
-import { examineSettings } from "../../../../src/frontends/console/cluster/examine-settings.ts";
+import { examineSettings } from "../../../../src/frontends/doctor/examine-settings.ts";
 import { initBackup } from "../../../../src/host/backup/save/init.ts";
 import { BackupLock } from "../../../../src/host/backup/save/lock.ts";
 import { saveStore } from "../../../../src/host/backup/save/save.ts";

@@ -5,8 +5,8 @@ import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { isExpected } from "../../core/base/errors.ts";
 import { countsOldVersions } from "../../core/cluster/retention/mirror-keep.ts";
 import type { Runtime } from "../../core/ports.ts";
-import { Buckets } from "./buckets.ts";
-import { Mirrors } from "./mirrors.ts";
+import { Buckets } from "../buckets/buckets.ts";
+import { Mirrors } from "../buckets/mirrors.ts";
 
 const PURGEABLE: readonly string[] = ["old-versions", "trash", "orphan-chunks"];
 const BUCKETS_AT_ONCE = 8;

@@ -1,32 +1,32 @@
 /** Examines buckets, policies, users and webhooks, for `qdfs doctor` and the overview of the web console. */
 
-import type { Client } from "../../../client/client.ts";
-import { ignoreFailure } from "../../../core/base/errors.ts";
-import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
-import { outcomeOf } from "../../../core/doctor/exposure.ts";
-import { nodesNeedingKeepFree } from "../../../core/doctor/keep-free.ts";
-import { answering, ledStatus, type Observations } from "../../../core/doctor/observations.ts";
-import { mayNeedAutoPurge } from "../../../core/doctor/trash.ts";
-import type { Runtime } from "../../../core/ports.ts";
-import { bucketOf } from "../../buckets/bucket-name.ts";
-import { Buckets } from "../../buckets/buckets.ts";
-import { invalidBuckets } from "../../buckets/invalid-buckets.ts";
-import { keepingBuckets } from "../../buckets/keeping.ts";
-import { keepsRecentVersions } from "../../buckets/large-files.ts";
-import { trashOfBuckets } from "../../buckets/large-trash.ts";
-import { bucketsWithPausedRules } from "../../buckets/paused-rules.ts";
-import { provisionProblems } from "../../buckets/provision-record.ts";
-import { publicAcls } from "../../buckets/public-acls.ts";
-import { purgeableBytes } from "../../buckets/purgeable.ts";
-import { unfinishedRestores } from "../../buckets/restore-record.ts";
-import { unboundRulesOf } from "../../buckets/unbound-rules.ts";
-import { endedAllows } from "../../iam/ended-allows.ts";
-import { allPolicies, lapsedPolicies, type PolicyReader } from "../../iam/policy/authors.ts";
-import { publicWrites } from "../../iam/reach/public.ts";
-import { storedPolicyWarnings } from "../../iam/stored-policy-warnings.ts";
-import { usersProblem } from "../../iam/users/account.ts";
-import { webhookDelays } from "../../s3/webhooks/delays.ts";
-import { webhookRefusals } from "../../s3/webhooks/refusals.ts";
+import type { Client } from "../../client/client.ts";
+import { ignoreFailure } from "../../core/base/errors.ts";
+import { asQdfsError } from "../../core/bucket-settings/bucket-error.ts";
+import { outcomeOf } from "../../core/doctor/exposure.ts";
+import { nodesNeedingKeepFree } from "../../core/doctor/keep-free.ts";
+import { answering, ledStatus, type Observations } from "../../core/doctor/observations.ts";
+import { mayNeedAutoPurge } from "../../core/doctor/trash.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { bucketOf } from "../buckets/bucket-name.ts";
+import { Buckets } from "../buckets/buckets.ts";
+import { keepsRecentVersions } from "../buckets/large-files.ts";
+import { bucketsWithPausedRules } from "../buckets/paused-rules.ts";
+import { provisionProblems } from "../buckets/provision-record.ts";
+import { publicAcls } from "../buckets/public-acls.ts";
+import { unfinishedRestores } from "../buckets/restore-record.ts";
+import { unboundRulesOf } from "../buckets/unbound-rules.ts";
+import { endedAllows } from "../iam/ended-allows.ts";
+import { allPolicies, lapsedPolicies, type PolicyReader } from "../iam/policy/authors.ts";
+import { publicWrites } from "../iam/reach/public.ts";
+import { usersProblem } from "../iam/users/account.ts";
+import { invalidBuckets } from "./invalid-buckets.ts";
+import { keepingBuckets } from "./keeping-buckets.ts";
+import { trashOfBuckets } from "./large-trash.ts";
+import { purgeableBytes } from "./purgeable.ts";
+import { storedPolicyWarnings } from "./stored-policy-warnings.ts";
+import { webhookDelays } from "./webhook-delays.ts";
+import { webhookRefusals } from "./webhook-refusals.ts";
 
 /** Undefined during an outage, when listing the buckets would only wait for a timeout. */
 export async function examineSettings(

@@ -3,11 +3,11 @@
 import type { Client } from "../../client/client.ts";
 import { inSlices } from "../../core/base/concurrency/slices.ts";
 import { isExpected } from "../../core/base/errors.ts";
-import { allPolicies, type PolicyReader } from "./policy/authors.ts";
-import { policyWarnings } from "./policy/warnings.ts";
-import { readSnapshot } from "./users/account.ts";
-import { usersPolicyChecks } from "./users/policy-warnings.ts";
-import type { UsersRuntime } from "./users/register.ts";
+import { allPolicies, type PolicyReader } from "../iam/policy/authors.ts";
+import { policyWarnings } from "../iam/policy/warnings.ts";
+import { readSnapshot } from "../iam/users/account.ts";
+import { usersPolicyChecks } from "../iam/users/policy-warnings.ts";
+import type { UsersRuntime } from "../iam/users/register.ts";
 
 /** So many policies take a few milliseconds. */
 const CHECKED_AT_ONCE = 32;

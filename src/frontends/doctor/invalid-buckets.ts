@@ -4,9 +4,9 @@ import type { Client } from "../../client/client.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
 import { asQdfsError } from "../../core/bucket-settings/bucket-error.ts";
 import type { Runtime } from "../../core/ports.ts";
-import { isBucketName, isListedBucket } from "./bucket-name.ts";
-import { type BucketLister, Buckets } from "./buckets.ts";
-import { isViewName } from "./view-name.ts";
+import { isBucketName, isListedBucket } from "../buckets/bucket-name.ts";
+import { type BucketLister, Buckets } from "../buckets/buckets.ts";
+import { isViewName } from "../buckets/view-name.ts";
 
 interface InvalidBucket {
   readonly path: string;

@@ -1,15 +1,15 @@
 /** Reads, for `qdfs doctor`, how long the notifications of each webhook have been waiting. */
 
-import type { Client } from "../../../client/client.ts";
-import { isExpected } from "../../../core/base/errors.ts";
-import { webhookName } from "../../../core/base/register-name.ts";
-import { isAboutKey, webhookIn } from "../../../core/bucket-settings/notification-rules.ts";
-import type { NotificationRule } from "../../../core/bucket-settings/settings.ts";
-import { continuedProgress, resumePoint } from "../../../core/bucket-settings/webhook-progress.ts";
-import type { WebhookDelay } from "../../../core/doctor/observations.ts";
-import { PROBE_MS } from "../../../core/limits.ts";
-import type { BucketLister } from "../../buckets/buckets.ts";
-import { readLease } from "./lease.ts";
+import type { Client } from "../../client/client.ts";
+import { isExpected } from "../../core/base/errors.ts";
+import { webhookName } from "../../core/base/register-name.ts";
+import { isAboutKey, webhookIn } from "../../core/bucket-settings/notification-rules.ts";
+import type { NotificationRule } from "../../core/bucket-settings/settings.ts";
+import { continuedProgress, resumePoint } from "../../core/bucket-settings/webhook-progress.ts";
+import type { WebhookDelay } from "../../core/doctor/observations.ts";
+import { PROBE_MS } from "../../core/limits.ts";
+import type { BucketLister } from "../buckets/buckets.ts";
+import { readLease } from "../s3/webhooks/lease.ts";
 
 /** A gateway renews its lease every few seconds. If it has not done so for this long, it has ended. */
 const ABANDONED_MS = 60_000;

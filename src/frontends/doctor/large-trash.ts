@@ -9,10 +9,10 @@ import { DOCTOR_EXAMPLES_MAX } from "../../core/doctor/finding.ts";
 import type { BucketTrash } from "../../core/doctor/observations.ts";
 import { MIB } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
-import { type BucketLister, Buckets } from "./buckets.ts";
-import { hasChurn, TURNOVERS_MIN } from "./churn.ts";
-import { Mirrors } from "./mirrors.ts";
-import { oldBytesOf, oldDataOf } from "./old-data.ts";
+import { type BucketLister, Buckets } from "../buckets/buckets.ts";
+import { hasChurn, TURNOVERS_MIN } from "../buckets/churn.ts";
+import { Mirrors } from "../buckets/mirrors.ts";
+import { oldBytesOf, oldDataOf } from "../buckets/old-data.ts";
 
 const LARGE_BYTES = 64 * MIB;
 

@@ -1,12 +1,12 @@
 /** Reads, for `qdfs doctor`, which notifications the webhooks of a cluster refuse. */
 
-import type { Client } from "../../../client/client.ts";
-import { isExpected } from "../../../core/base/errors.ts";
-import { webhookIn } from "../../../core/bucket-settings/notification-rules.ts";
-import type { RefusedObject } from "../../../core/bucket-settings/webhook-progress.ts";
-import type { Runtime } from "../../../core/ports.ts";
-import { type BucketLister, Buckets } from "../../buckets/buckets.ts";
-import { readLease } from "./lease.ts";
+import type { Client } from "../../client/client.ts";
+import { isExpected } from "../../core/base/errors.ts";
+import { webhookIn } from "../../core/bucket-settings/notification-rules.ts";
+import type { RefusedObject } from "../../core/bucket-settings/webhook-progress.ts";
+import type { Runtime } from "../../core/ports.ts";
+import { type BucketLister, Buckets } from "../buckets/buckets.ts";
+import { readLease } from "../s3/webhooks/lease.ts";
 
 export interface Refusals {
   readonly webhook: string;
