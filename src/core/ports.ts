@@ -93,10 +93,9 @@ export interface Runtime {
   readonly timers: Timers;
   readonly random: Random;
   readonly log: Log;
+  readonly rest: Rest;
   /** Undefined: nobody wants traces. Then they cost nothing. */
   readonly tracer?: Tracer | undefined;
-  /** Undefined: this process never rests. */
-  readonly rest?: Rest | undefined;
   /** Set only for a simulated process that plays another release (P45). */
   readonly storeLevel?: number | undefined;
 }

@@ -157,7 +157,7 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
   }
 
   #use(why: string): void {
-    this.#given.runtime.rest?.use(why);
+    this.#given.runtime.rest.use(why);
   }
 
   /** Reacts to a newly adopted cluster map in which partitions may have other replicas. */

@@ -134,7 +134,7 @@ export class Housekeeping {
     workers.maintenance.observe(`${store.sequence} ${followed} ${chunks.changes} ${chunks.transfers} ${maps.map.version}`);
     const nowMs = runtime.clock.monotonicMs();
     // A long gap means that the process was suspended or starved of CPU, so it may have missed accepts.
-    const wasStalled = nowMs - this.#lastMs - (runtime.rest?.excusedMs(this.#lastMs, HOUSEKEEPING_MS) ?? 0) > 4 * HOUSEKEEPING_MS;
+    const wasStalled = runtime.rest.silenceSince(this.#lastMs, HOUSEKEEPING_MS) > 4 * HOUSEKEEPING_MS;
     this.#lastMs = nowMs;
     this.#checkDisk();
     if (this.#parts.witness.isStoreDue && !this.#isStoringHeard) void this.storeHeard();
@@ -153,7 +153,7 @@ export class Housekeeping {
     this.fileSystem = files.fileSystem?.();
     const isShrinking = store.shrink(this.#freeBytes, this.#freeBytes < LOW_SPACE_BYTES);
     // This work advances by one step in each round, so a rest would slow it down.
-    if ((isShrinking && this.#wasShrinking) || store.hasWorkLeft) this.#parts.runtime.rest?.use("the database needs work");
+    if ((isShrinking && this.#wasShrinking) || store.hasWorkLeft) this.#parts.runtime.rest.use("the database needs work");
     this.#wasShrinking = isShrinking;
     const isFull = this.#freeBytes < FREE_BYTES_MIN || replica.full;
     // Small files do not wait for space that is being freed. They borrow from the part of the disk that is kept free.
@@ -187,7 +187,7 @@ export class Housekeeping {
   #watchPeers(wasStalled: boolean, nowMs: number): void {
     const { maps, peers, repairs, load, runtime } = this.#parts;
     // Changes of files end a rest, so one catch-up during it finds all that were missed.
-    const isRare = load.perSec() >= QUIET_OPERATIONS_PER_SEC || runtime.rest?.hasRestedSince(this.#lastCatchUpMs);
+    const isRare = load.perSec() >= QUIET_OPERATIONS_PER_SEC || runtime.rest.hasRestedSince(this.#lastCatchUpMs);
     const everyMs = isRare ? CATCH_UP_RARELY_MS : CATCH_UP_EVERY_MS;
     if (wasStalled || nowMs - this.#lastCatchUpMs > everyMs) void this.catchUp();
     const isAdaptive = maps.map.policy.name === ADAPTIVE;
@@ -196,7 +196,7 @@ export class Housekeeping {
       const { state } = peers.session(number);
       const before = this.#peerStates.get(number);
       const connects = state !== "ready" && state !== "silent";
-      if (state !== "ready") runtime.rest?.use("a peer does not answer");
+      if (state !== "ready") runtime.rest.use("a peer does not answer");
       if (connects || isAdaptive) void peers.probe(number, HOUSEKEEPING_MS); // reconnects, and measures
       const isBack = before !== undefined && before !== "ready";
       if (state === "ready" && isBack) {

@@ -14,7 +14,7 @@ import { codeOf, QdfsError } from "../core/base/errors.ts";
 import type { Path } from "../core/base/ids.ts";
 import { isId } from "../core/cluster/map/lineage.ts";
 import { STILL_STARTING } from "../core/cluster/map/supernodes.ts";
-import type { Caller, Handlers, Log } from "../core/ports.ts";
+import type { Caller, Handlers, Log, Runtime } from "../core/ports.ts";
 import { type AnswerOf, forEachCall, type RequestOf, SUPERNODE_CALLS, type SuperNodeCall } from "../core/wire/calls.ts";
 import type { ClusterMap, ForwardReply, ForwardRequest, Launch, ListReply } from "../core/wire/generated/messages.ts";
 import { answerForwarded, type ForwardGate, forwardCall } from "./forwarding.ts";
@@ -86,7 +86,6 @@ export interface FrontParts {
   readonly gate?: ForwardGate | undefined;
   readonly lastSeen?: LastSeenAccounts | undefined;
   readonly gatewayPorts?: GatewayPorts | undefined;
-  readonly rest?: Rest | undefined;
 }
 
 export class SuperNodeFront {
@@ -97,7 +96,7 @@ export class SuperNodeFront {
   readonly #audit: AuditLog | undefined;
   readonly #lastSeen: LastSeenAccounts | undefined;
   readonly #gatewayPorts: GatewayPorts | undefined;
-  readonly #rest: Rest | undefined;
+  readonly #rest: Rest;
   #superNode: SuperNodeCalls | undefined;
   /** HOST:PORT of DataNodes that tried to join. */
   readonly callers = new Set<string>();
@@ -125,7 +124,10 @@ export class SuperNodeFront {
     forward: (request) => answerForwarded(request, SERVED_CALLS, this.#gate, (...call) => this.#handle(...call)),
   };
 
-  constructor(log: Log, { diskId, launch, audit, gate, lastSeen, gatewayPorts, rest }: FrontParts = {}) {
+  constructor(
+    { log, rest }: Pick<Runtime, "log" | "rest">,
+    { diskId, launch, audit, gate, lastSeen, gatewayPorts }: FrontParts = {},
+  ) {
     this.#rest = rest;
     this.#diskId = diskId;
     this.#launch = launch;
@@ -158,9 +160,9 @@ export class SuperNodeFront {
 
   /** Returns whether the call ends a rest. */
   #noteUse(name: ServedCall): boolean {
-    if (QUERIES.has(name)) this.#rest?.noteQuery();
+    if (QUERIES.has(name)) this.#rest.noteQuery();
     if (QUERIES.has(name) || REPEATED_CALLS.has(name)) return false;
-    this.#rest?.use(name);
+    this.#rest.use(name);
     return true;
   }
 

@@ -32,7 +32,7 @@ function accountsOf() {
   const maps = new MapInForce({ runtime, store: new MemoryMapStore(), map: MAP, expect: 0, onFatal: ignore });
   const certify = async (server: string): Promise<string> => `certificate of ${server}`;
   const holder = { certify, s3: new S3Secrets(newTlsKey(), runtime.random) };
-  return { maps, accounts: new Accounts(maps, runtime.clock, holder, async () => {}) };
+  return { maps, accounts: new Accounts(maps, runtime, holder, async () => {}) };
 }
 
 test("DataNodes lose their keys at once, but one after the other", async () => {

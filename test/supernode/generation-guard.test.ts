@@ -31,7 +31,7 @@ test("a SuperNode ends when a member follows a newer generation, and answers no 
   have(cluster, { ...cluster.superNode.map, generation: 2 });
   await settle(cluster);
   expect(cluster.ended).toEqual(["SUPERSEDED"]);
-  const front = new SuperNodeFront(cluster.runtime.log);
+  const front = new SuperNodeFront(cluster.runtime);
   front.serve(cluster.superNode);
   for (const call of [
     front.calls.getMap({}, ANYONE),

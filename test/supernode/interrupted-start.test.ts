@@ -44,7 +44,7 @@ test("a promise to a SuperNode at another address still refuses the standby", as
 
 test("a voter that is still starting is not given up", async () => {
   const { cluster, voter, standby } = await afterPromisesTo("s1:1");
-  cluster.network.listen("s1:1", { control: new SuperNodeFront(cluster.runtime.log, { diskId: voter.diskId }).calls });
+  cluster.network.listen("s1:1", { control: new SuperNodeFront(cluster.runtime, { diskId: voter.diskId }).calls });
   expect(await refusal(cluster.start(standby, { withoutOthers: true }))).toContain("is still running at s1:1");
   expect(standby.maps.map.members).toHaveLength(2);
 });

@@ -99,7 +99,7 @@ describe("a drain", () => {
 
 test("the log says who gave an operator's command", async () => {
   const cluster = await four();
-  const served = new SuperNodeFront(cluster.runtime.log);
+  const served = new SuperNodeFront(cluster.runtime);
   served.serve(cluster.superNode);
   const operator = { address: "10.0.0.5:4242", node: 0 };
   await cluster.until(served.calls.leave({ node: 2, step: LeaveStep.DRAIN, dryRun: false, acceptLoss: false }, operator));

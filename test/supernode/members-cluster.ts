@@ -107,7 +107,7 @@ export class MembersCluster {
     const { host, diskId, maps, events } = member;
     const { retention, isEncrypted, advertise: address = `${host}:1` } = flags;
     const runtime = this.#begin(member);
-    const front = new SuperNodeFront(runtime.log, { diskId });
+    const front = new SuperNodeFront(runtime, { diskId });
     member.listener = this.network.listen(`${host}:1`, { control: front.calls });
     member.ended = undefined;
     const control = new MemoryControlDialer(this.network, runtime.endpoint, runtime);

@@ -32,7 +32,7 @@ function clusterIn(mode: SecurityMode, accounts: readonly Account[] = [account("
   const maps = new MapInForce(parts);
   const s3 = new S3Secrets(newTlsKey(), runtime.random);
   const holder = { certify: async (server: string) => `certificate of ${server}`, s3 };
-  return { runtime, maps, holder, accounts: new Accounts(maps, runtime.clock, holder, async () => {}) };
+  return { runtime, maps, holder, accounts: new Accounts(maps, runtime, holder, async () => {}) };
 }
 
 test("a DataNode gets keys and keeps its number; a new one gets the next number", async () => {

@@ -84,7 +84,7 @@ describe("a watcher", () => {
 
   test("with a token for a directory can watch that one, and no other", async () => {
     const { cluster } = await start();
-    const late = new SuperNodeFront(cluster.runtime.log);
+    const late = new SuperNodeFront(cluster.runtime);
     late.serve(cluster.superNode);
     const grant = { name: "anna", role: "reader" as const, prefixes: ["/photos"] };
     const outcome = (prefix: string) => codeFrom(late.calls.watch({ prefix, after: "" }, { address: "a:1", node: 0, grant }));

@@ -3,6 +3,7 @@
  * kept. The same seed and the same calls give the same run. Promises settle between any two timers, as in reality.
  */
 import { drainMicrotasks } from "bun:jsc";
+import { NEVER_MS, Rest } from "../../core/base/concurrency/rest.ts";
 import { assert } from "../../core/base/errors.ts";
 import type { Cancel, Clock, Log, Random, Runtime, Timers } from "../../core/ports.ts";
 import { lineLog } from "./log.ts";
@@ -19,6 +20,7 @@ export class FakeRuntime implements Runtime {
   readonly timers: Timers;
   readonly random: Random;
   readonly log: Log;
+  readonly rest: Rest;
   /** All log lines, oldest first. */
   readonly lines: string[] = [];
   /** Added only to the wall clock, to simulate jumps. */
@@ -39,6 +41,7 @@ export class FakeRuntime implements Runtime {
       soon: (run) => void this.#soon.push(run),
     };
     this.log = lineLog("debug", this.clock.wallMs, (line) => void this.lines.push(line));
+    this.rest = new Rest({ clock: this.clock, timers: this.timers, log: this.log, afterMs: NEVER_MS });
   }
 
   /** Number of waiting timers. */

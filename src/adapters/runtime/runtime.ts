@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { writeSync } from "node:fs";
 import { uptime } from "node:os";
+import { NEVER_MS, Rest } from "../../core/base/concurrency/rest.ts";
 import { type AlignedTimers, untilNextTickMs } from "../../core/base/concurrency/sleep.ts";
 import type { LogFormat, LogLevel } from "../../core/base/log-line.ts";
 import type { Clock, Random, Runtime, Timers } from "../../core/ports.ts";
@@ -49,10 +50,11 @@ const random: Random = {
   hex,
 };
 
-/** `level` selects what is logged to stderr. */
+/** `level` selects what is logged to stderr. The runtime never rests. */
 export function realRuntime(level: LogLevel = "warn", format?: LogFormat): Runtime {
   const write = (line: string) => void writeSync(STDERR, `${line}\n`);
-  return { clock: realClock, timers: realTimers, random, log: lineLog(level, realClock.wallMs, write, format) };
+  const parts = { clock: realClock, timers: realTimers, log: lineLog(level, realClock.wallMs, write, format) };
+  return { ...parts, random, rest: new Rest({ ...parts, afterMs: NEVER_MS }) };
 }
 
 /** Ends the process with this error, for servers that cannot continue: a broken invariant, an unusable disk, another cluster. */

@@ -30,7 +30,7 @@ export class EventLoopWatch {
       this.#arm();
     };
     // A resting process is late on purpose, and delays no request.
-    this.#cancel = rest?.postpone(SAMPLE_MS, () => this.#arm()) ?? timers.after(delayMs, sample);
+    this.#cancel = rest.postpone(SAMPLE_MS, () => this.#arm()) ?? timers.after(delayMs, sample);
   }
 
   stop(): void {
@@ -39,7 +39,7 @@ export class EventLoopWatch {
 
   metrics(): string {
     const help = "Event loop lag: how late a scheduled task ran, sampled four times a second unless the process rests.";
-    const resting = Number(this.#runtime.rest?.isResting ?? false);
+    const resting = Number(this.#runtime.rest.isResting);
     return (
       durations("qdfs_event_loop_delay_seconds", help, [["", this.#delays]]) +
       metric(

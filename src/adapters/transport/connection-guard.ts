@@ -72,7 +72,7 @@ export class ConnectionGuard {
   #arm(limit: number, used: number): void {
     const { clock, timers, rest } = this.#runtime;
     const isRare = this.#isPrivate && limit - used >= RESTING.freeMin && used < RESTING.usedMax;
-    const delayMs = rest?.isResting
+    const delayMs = rest.isResting
       ? untilSharedMs(clock.wallMs(), isRare ? RESTING.everyMs : CHECK_MS)
       : untilNextTickMs(clock.monotonicMs(), CHECK_MS);
     this.#cancel = timers.after(delayMs, () => {
@@ -96,7 +96,7 @@ export class ConnectionGuard {
     for (const key of proved) if (!this.#seen.has(key)) proved.delete(key);
     this.#pruneAt = proved.size + PRUNE_EVERY;
     if (used < scarce) return;
-    this.#runtime.rest?.use("file descriptors are scarce");
+    this.#runtime.rest.use("file descriptors are scarce");
     const isOverdue = (key: string): boolean =>
       !proved.has(key) && !this.#spared.has(key) && (older.has(key) || used >= URGENT_FACTOR * scarce);
     const overdue = accepted.filter((connection) => isOverdue(keyOf(connection)));

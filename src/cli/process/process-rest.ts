@@ -4,12 +4,12 @@ import type { Runtime } from "../../core/ports.ts";
 
 let rest: Rest | undefined;
 
-/** Undefined if this process does not rest. */
+/** Undefined until this process has a runtime that may rest. */
 export function processRest(): Rest | undefined {
   return rest;
 }
 
-/** The same runtime, with the one `Rest` of this process. */
+/** The same runtime, with a `Rest` that may begin. All such runtimes of a process share it. */
 export function withRest(runtime: Runtime, needsNoConsent: boolean): Runtime {
   rest ??= new Rest({ ...runtime, needsNoConsent });
   return { ...runtime, rest };

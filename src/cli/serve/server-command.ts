@@ -220,7 +220,8 @@ async function failOnceGone(path: string): Promise<never> {
   const { directoryRemoved, watchRemoval } = await import("../../adapters/storage/files/removed-directory.ts");
   const isRemoved = watchRemoval(path);
   const isLocal = (await import("../../adapters/storage/files/volume.ts")).volumeOf(path).kind === "local";
-  const runtime = { timers: (await import("../../adapters/runtime/runtime.ts")).realTimers, rest: processRest() };
+  const { timers, rest } = (await import("../../adapters/runtime/runtime.ts")).realRuntime();
+  const runtime = { timers, rest: processRest() ?? rest };
   while (!isUnmounted() && !isRemoved()) {
     if (isLocal) await routinePause(runtime, DISK_WATCH_MS);
     else await Bun.sleep(REMOTE_DISK_WATCH_MS - (Date.now() % REMOTE_DISK_WATCH_MS));

@@ -490,7 +490,7 @@ export class ChunkStores {
     transfer: (trace?: string) => Promise<Result>,
   ): Promise<Result> {
     const { tracer, rest } = this.#runtime;
-    rest?.use("a chunk is transferred");
+    rest.use("a chunk is transferred");
     if (this.#trace === undefined || tracer === undefined) return transfer(this.#trace);
     const attributes = { "qdfs.node": nodeName(node), "qdfs.chunk": chunk };
     return tracer.during({ name, kind: "client", parent: this.#trace, attributes }, transfer);

@@ -100,7 +100,7 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
 
   #countTransfer(): void {
     this.transfers += 1;
-    this.#parts.runtime.rest?.use("a chunk is transferred");
+    this.#parts.runtime.rest.use("a chunk is transferred");
   }
 
   /** Call this before a chunk is stored, as a copy or as a writer's stripe. */

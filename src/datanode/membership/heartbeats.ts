@@ -110,13 +110,13 @@ export class Heartbeats {
       mapEncrypted: map.encrypted,
       leaving,
       serial: this.#serial,
-      wantsRest: !leaving && rest?.isUnused === true,
+      wantsRest: !leaving && rest.isUnused,
     };
     try {
       const answering = this.#supernodes.call((supernode) => supernode.heartbeat(request), SUPERNODE_HEDGE_MS);
-      rest?.expect(answering, "the leader does not answer");
+      rest.expect(answering, "the leader does not answer");
       const answer = await answering;
-      rest?.follow(answer.restMs);
+      rest.follow(answer.restMs);
       this.loads = answer.loads;
       this.areMovesRequested = answer.movesRequested === true;
       // The count goes back if a virtual machine is restored with its memory.
@@ -129,7 +129,7 @@ export class Heartbeats {
       this.#logged.clear();
     } catch (error) {
       if (!(error instanceof QdfsError)) throw error;
-      rest?.use("a heartbeat has failed");
+      rest.use("a heartbeat has failed");
       if (isPermanentRefusal(error)) this.#onFatal(error);
       if (error.code === "NOT_ALLOWED" && !leaving) void this.announceIncarnation();
       if (this.#lost && !leaving) for (const source of MAP_SOURCES) void this.#adoptMapOf(source);

@@ -218,7 +218,7 @@ export class AntiEntropy {
   /** Whether a whole round has run recently during the present rest of the cluster, in which no file changes (P71). */
   #hasComparedAtRest(): boolean {
     const { clock, rest } = this.#runtime;
-    if (this.#current !== undefined || this.#wasInterrupted || !rest?.hasRestedSince(this.#beganMs)) return false;
+    if (this.#current !== undefined || this.#wasInterrupted || !rest.hasRestedSince(this.#beganMs)) return false;
     return clock.monotonicMs() - this.#beganMs < COMPARE_RESTING_MS;
   }
 

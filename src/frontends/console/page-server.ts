@@ -146,7 +146,7 @@ export class PageServer {
   async #answer(request: Request, caller: Caller, record?: RequestRecord): Promise<Response | undefined> {
     const { pathname } = new URL(request.url);
     if (pathname.startsWith(CALLS_PREFIX)) {
-      this.#options.runtime.rest?.use("a request of the web console");
+      this.#options.runtime.rest.use("a request of the web console");
       const release = this.#options.authority?.owners.gateway.client.cacheGroup?.hold();
       return await this.#answerCall(request, caller, record).finally(release);
     }

@@ -361,7 +361,7 @@ class S3Listener {
     this.#responses.add(response);
     if (answerServiceRoute(this.#routes, request, response)) return;
     const { runtime } = this.#options;
-    runtime.rest?.use("an S3 request");
+    runtime.rest.use("an S3 request");
     const { gateway } = this.#parts;
     const { remoteAddress = "", remotePort = 0 } = request.socket;
     const guard = this.#guard;

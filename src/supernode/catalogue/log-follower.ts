@@ -101,8 +101,7 @@ export class LogFollower {
   }
 
   get reachability(): NodeReachability {
-    const { clock, rest } = this.#runtime;
-    const silentMs = clock.monotonicMs() - this.#answeredMs - (rest?.excusedMs(this.#answeredMs, CHANGES_WAIT_MS) ?? 0);
+    const silentMs = this.#runtime.rest.silenceSince(this.#answeredMs, CHANGES_WAIT_MS);
     return { answers: silentMs < ANSWERS_MS, health: this.#health };
   }
 
@@ -155,7 +154,7 @@ export class LogFollower {
     const log = this.#catalogue.log(node.diskId);
     const after = log.through;
     // The first request is answered at once, because a listing needs to know how far the log reaches.
-    const waitMs = this.#inTouch ? Math.max(CHANGES_WAIT_MS, this.#runtime.rest?.periodMs ?? 0) : 0;
+    const waitMs = this.#inTouch ? Math.max(CHANGES_WAIT_MS, this.#runtime.rest.periodMs) : 0;
     const body = { changes: { after, limit: CHANGES_MAX, waitMs, heads: true } };
     const askedMs = this.#runtime.clock.monotonicMs();
     const { changes } = await this.#nodes.call(this.#number, 0, body, waitMs + QUORUM_TIMEOUT_MS);
@@ -206,7 +205,7 @@ export class LogFollower {
   }
 
   #failed(error: unknown): void {
-    this.#runtime.rest?.use("a change log cannot be read");
+    this.#runtime.rest.use("a change log cannot be read");
     this.#failures += 1;
     this.#noteLevel(otherLevelIn(error));
     const code = codeOf(error);

@@ -33,7 +33,7 @@ export class ClusterRest {
   }
 
   start(): void {
-    this.#unwatch = this.#parts.runtime.rest?.onWake(() => this.#wakeDataNodes());
+    this.#unwatch = this.#parts.runtime.rest.onWake(() => this.#wakeDataNodes());
   }
 
   stop(): void {
@@ -46,7 +46,7 @@ export class ClusterRest {
   review(): void {
     const { runtime, nodes, standbysWantRest } = this.#parts;
     const { rest } = runtime;
-    if (!rest?.isUnused) return;
+    if (!rest.isUnused) return;
     const map = nodes.map();
     if (!map.nodes.every((node) => this.#wantsRest(node)) || !standbysWantRest()) rest.end("a server is in use, or silent");
     else if (!rest.isResting && map.partitions.every(({ sets }) => sets.length === 1)) rest.begin();
@@ -54,12 +54,12 @@ export class ClusterRest {
 
   /** Call this before a heartbeat is handled. */
   heard({ wantsRest }: HeartbeatRequest): void {
-    if (!wantsRest) this.#parts.runtime.rest?.end("a DataNode is in use");
+    if (!wantsRest) this.#parts.runtime.rest.end("a DataNode is in use");
   }
 
   /** For the answer to a heartbeat: how long the DataNode may wait with its next one. 0 means as usual. */
   consent(node: NodeNumber): number {
-    const periodMs = this.#parts.runtime.rest?.periodMs ?? 0;
+    const periodMs = this.#parts.runtime.rest.periodMs;
     if (periodMs > 0) this.#resting.add(node);
     else if (this.#resting.delete(node) && this.#resting.size === 0) this.#waking.end();
     return periodMs;
@@ -83,7 +83,7 @@ export class ClusterRest {
   #wakeDataNodes(): void {
     const { runtime, nodes } = this.#parts;
     this.#cancelRepeat?.();
-    if (runtime.rest?.isResting) return;
+    if (runtime.rest.isResting) return;
     for (const number of this.#resting) {
       if (!nodes.isUp(number)) this.#resting.delete(number);
       else nodes.call(number, 0, { sequence: { wakes: true } }, QUORUM_TIMEOUT_MS).catch(ignoreFailure);

@@ -28,7 +28,7 @@ export function isOutdatedBy({ run, serial = 0 }: HeartbeatRequest, newest: Hear
 export class LivenessWatch {
   readonly #detector: PhiDetector;
   readonly #damping: FlapDamping;
-  readonly #rest: Rest | undefined;
+  readonly #rest: Rest;
   #heartbeat: HeartbeatRequest | undefined;
   /** The node was shut down, or was down when this SuperNode started, and has not been heard since. So it is down. */
   #gone: boolean;
@@ -39,7 +39,7 @@ export class LivenessWatch {
   #isFull: boolean;
 
   /** Starts with what the map says, and as if the node had been heard now. All times here are monotonic. */
-  constructor(nowMs: number, { state, held = false, full = false }: Node, rest?: Rest) {
+  constructor(nowMs: number, { state, held = false, full = false }: Node, rest: Rest) {
     this.#rest = rest;
     this.#detector = new PhiDetector(nowMs);
     this.#damping = new FlapDamping(nowMs, state !== NodeState.UP);
@@ -104,7 +104,7 @@ export class LivenessWatch {
 
   /** The part of the node's silence that the cluster's rest explains (P71). */
   get #restedMs(): number {
-    return this.#rest?.excusedMs(this.#detector.heardMs, HEARTBEAT_MS) ?? 0;
+    return this.#rest.excusedMs(this.#detector.heardMs, HEARTBEAT_MS);
   }
 
   /** Subtracts `ms` from the time that the node has been silent, because the delay was not the node's fault. */

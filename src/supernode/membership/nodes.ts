@@ -73,7 +73,7 @@ export class DialedNodes implements Nodes {
   }
 
   async call(number: NodeNumber, configuration: number, body: RequestBody, timeoutMs: number): Promise<AnswerBody> {
-    const noteTime = this.#time?.expect(number, this.#runtime.rest?.periodMs);
+    const noteTime = this.#time?.expect(number, this.#runtime.rest.periodMs);
     const answer = await this.#session(number).call(configuration, body, timeoutMs);
     this.#hasAnswer = true;
     // The first DataNode of a new cluster has only its own clock, which must not expire the token with which the others join.

@@ -206,11 +206,11 @@ export class Leadership implements Majority {
     const offer = records.offer(link.records);
     link.sent = serial;
     link.open += 1;
-    const answering = this.#send(member, { proposed: this.#proposed ?? null, restMs: rest?.periodMs ?? 0, ...offer.fields });
-    rest?.expect(answering, "a SuperNode does not answer");
+    const answering = this.#send(member, { proposed: this.#proposed ?? null, restMs: rest.periodMs, ...offer.fields });
+    rest.expect(answering, "a SuperNode does not answer");
     const reply = await answering;
     link.open -= 1;
-    if (!reply?.wantsRest) rest?.end("a SuperNode is in use, or has failed");
+    if (!reply?.wantsRest) rest.end("a SuperNode is in use, or has failed");
     if (reply === undefined || this.#ended !== undefined) return;
     if (compareTerms(reply.promised, this.term) > 0) {
       this.end(`${superNodeName(member.number)} knows a later term`);

@@ -3,7 +3,7 @@
  * messages leave it, and its disk accepts nothing more. All effects that others can see begin at a port. So by ending a process
  * at its k-th use of a port, the simulator can end it at any await.
  */
-import { Rest } from "../../core/base/concurrency/rest.ts";
+import { NEVER_MS, Rest } from "../../core/base/concurrency/rest.ts";
 import type { Cancel, Clock, Log, Random, Runtime, Timers } from "../../core/ports.ts";
 
 /** The wall clock of a host. It is wrong by `skewMs`, plus `driftShare` of the time that passes. */
@@ -31,7 +31,7 @@ export class SimProcess implements Runtime {
   readonly random: Random;
   readonly log: Log;
   readonly timers: Timers;
-  readonly rest: Rest | undefined;
+  readonly rest: Rest;
   storeLevel: number | undefined;
   readonly #onDeath: (() => void)[] = [];
   readonly #runtime: Runtime;
@@ -62,8 +62,7 @@ export class SimProcess implements Runtime {
       },
     };
     const { clock, timers } = this;
-    this.rest =
-      restAfterMs === undefined ? undefined : new Rest({ clock, timers, log: { debug: log.info }, afterMs: restAfterMs });
+    this.rest = new Rest({ clock, timers, log: { debug: log.info }, afterMs: restAfterMs ?? NEVER_MS });
   }
 
   get over(): boolean {

@@ -39,7 +39,7 @@ export class Rests {
   /** Waits until all servers rest, and then for any part of a period. Returns false after a violation. */
   reach(): boolean {
     const { runtime } = this.#cluster;
-    const awake = (): readonly Host[] => this.#servers().filter(({ proc }) => !proc?.rest?.isResting);
+    const awake = (): readonly Host[] => this.#servers().filter(({ proc }) => !proc?.rest.isResting);
     if (!runtime.advanceUntil(() => awake().length === 0, SETTLING_MS))
       return this.#found(`${namesOf(awake())} stay awake, although nobody uses the cluster`);
     this.#trace.event("the cluster rests");
@@ -66,12 +66,12 @@ export class Rests {
     const host = this.#random.unit() < 0.3 ? undefined : pick([cluster.superHost, ...this.#servers()], this.#random.unit());
     this.#trace.event(`${host?.name ?? "a client"} wakes the cluster`);
     if (host === undefined) cluster.startClient("client-wake", (client) => void client?.read("/d/a").catch(ignoreFailure));
-    else host.proc?.rest?.use("the simulator");
+    else host.proc?.rest.use("the simulator");
     if (host === cluster.superHost) {
       cuts.cut(host.name, pick(cluster.dataHosts, this.#random.unit()).name, "rest");
       runtime.timers.after(CUT_MS, () => cuts.healAll("rest"));
     }
-    const unwoken = (): readonly Host[] => this.#servers().filter(({ proc }) => proc?.rest?.hasRestedSince(usedMs));
+    const unwoken = (): readonly Host[] => this.#servers().filter(({ proc }) => proc?.rest.hasRestedSince(usedMs));
     // A server that wants to rest again before its next heartbeat wakes nobody.
     if (cluster.shape.restAfterMs === undefined && !runtime.advanceUntil(() => unwoken().length === 0, WAKING_MS))
       this.#found(`${namesOf(unwoken())} go on resting, although the cluster is in use`);

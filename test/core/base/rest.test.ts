@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
-import { REST_AFTER_MS, REST_PERIOD_MS, Rest, routine } from "../../../src/core/base/concurrency/rest.ts";
+import { NEVER_MS, REST_AFTER_MS, REST_PERIOD_MS, Rest, routine } from "../../../src/core/base/concurrency/rest.ts";
 import { ReportedTime } from "../../../src/core/cluster/time/reported-time.ts";
 import { LEAD_MS, Peers } from "../../../src/supernode/voting/peers.ts";
 
@@ -87,11 +87,20 @@ test("a rest excuses the silence of others for less than one period, and only un
   doze();
   const heardMs = fake.clock.monotonicMs();
   fake.advance(60_000);
-  expect(rest.excusedMs(heardMs, 500)).toBe(REST_PERIOD_MS - 500);
+  expect(rest.silenceSince(heardMs, 500)).toBe(60_000 - (REST_PERIOD_MS - 500));
   rest.use("a test");
   fake.advance(3_000);
-  expect(rest.excusedMs(heardMs + 59_000, 500)).toBe(1_000);
-  expect(rest.excusedMs(heardMs + 61_000, 500)).toBe(0);
+  expect(rest.silenceSince(heardMs + 59_000, 500)).toBe(3_000);
+  expect(rest.silenceSince(heardMs + 61_000, 500)).toBe(2_000);
+});
+
+test("a process that must stay awake never asks to rest, ignores the leader's consent, and counts all silence", () => {
+  const fake = new FakeRuntime();
+  const rest = new Rest({ ...fake, afterMs: NEVER_MS });
+  fake.advance(100 * REST_AFTER_MS);
+  rest.follow(REST_PERIOD_MS);
+  expect(rest).toMatchObject({ isUnused: false, isResting: false, periodMs: 0 });
+  expect(rest.silenceSince(0, 500)).toBe(100 * REST_AFTER_MS);
 });
 
 test("bursts of queries do not end a rest, but a client that keeps asking does", () => {

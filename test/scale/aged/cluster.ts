@@ -126,7 +126,7 @@ export class AgedCluster {
       control: new MemoryControlDialer(this.#network, SUPERNODE, runtime),
       onFatal: endProcess,
     });
-    const front = new SuperNodeFront(runtime.log, { diskId });
+    const front = new SuperNodeFront(runtime, { diskId });
     this.#network.listen(SUPERNODE, { control: front.calls });
     await superNode.start(SUPERNODE);
     front.serve(superNode);

@@ -7,6 +7,7 @@ import { drainMicrotasks } from "bun:jsc";
 import { lineLog } from "../../../src/adapters/runtime/log.ts";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { TimerQueue } from "../../../src/adapters/runtime/timer-queue.ts";
+import { NEVER_MS, Rest } from "../../../src/core/base/concurrency/rest.ts";
 import type { Clock, Log, Random, Runtime, Timers } from "../../../src/core/ports.ts";
 
 /** Reading the CPU time takes a system call, so the clock does it at most this often. */
@@ -24,6 +25,7 @@ export class SkippingRuntime implements Runtime {
   readonly timers: Timers;
   readonly random: Random = seededRandom(1);
   readonly log: Log;
+  readonly rest: Rest;
   /** The most CPU time that has passed between two turns of the event loop. The caller may reset it. */
   longestTurnMs = 0;
   readonly #queue = new TimerQueue();
@@ -44,6 +46,7 @@ export class SkippingRuntime implements Runtime {
       },
       soon: (run) => void this.timers.after(0, run),
     };
+    this.rest = new Rest({ clock: this.clock, timers: this.timers, log: this.log, afterMs: NEVER_MS });
     setInterval(() => {
       if (this.#isTurnScheduled) return;
       this.#skippedMs += DISK_WAIT_MS;

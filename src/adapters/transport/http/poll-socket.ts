@@ -118,7 +118,7 @@ export class PollSocket {
     signal.addEventListener("abort", () => socket.terminate());
     const connecting = new Promise<void>((resolve, reject) => {
       socket.onclose = () => {
-        if (this.#opened === opened) this.#runtime.rest?.end("a server has closed its poll socket");
+        if (this.#opened === opened) this.#runtime.rest.end("a server has closed its poll socket");
         this.#end(opened);
         reject(new QdfsError("CLUSTER_UNREACHABLE", "the server has closed the poll socket"));
       };

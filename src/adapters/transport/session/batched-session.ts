@@ -162,7 +162,7 @@ export class BatchedSession implements Session {
 
   /** The connection was lost. If it had worked for a while, we reconnect at once, otherwise after a pause. */
   #ended(cause: QdfsError, server: NodeNumber): void {
-    if (this.#phase.name === "open") this.#options.runtime.rest?.end("a session has ended");
+    if (this.#phase.name === "open") this.#options.runtime.rest.end("a session has ended");
     const hasWorked = this.#phase.name === "open" && this.#nowMs() - this.#phase.sinceMs > RECONNECT_MAX_MS;
     this.#disconnect(cause.message);
     if (hasWorked) {
@@ -188,7 +188,7 @@ export class BatchedSession implements Session {
   /** The peer hangs or is cut off. We keep trying to reconnect, but no call should wait for it. */
   #stalled(): void {
     if (this.#phase.name === "closed") return;
-    this.#options.runtime.rest?.end("a session has stalled");
+    this.#options.runtime.rest.end("a session has stalled");
     this.#disconnect("stopped answering");
     this.#pause(this.#error("NODE_UNREACHABLE", "stopped answering"));
   }

@@ -3,7 +3,7 @@
  * per period, which all processes of a machine take at the same moment. A request, a lost connection or a new map wakes it.
  *
  * Servers watch each other, so they rest only with the leader's consent (supernode/membership/cluster-rest.ts). A gateway decides
- * for itself.
+ * for itself. Every runtime has a `Rest`. In a process that must stay awake, it never begins.
  */
 import { type AlignedTimers, nextRunMs, pause, sleep } from "./sleep.ts";
 
@@ -11,6 +11,8 @@ type Cancel = () => void;
 
 /** A process may rest when it has not been used for this long. */
 export const REST_AFTER_MS = 10_000;
+/** The `afterMs` of a process that stays awake. */
+export const NEVER_MS: number = Number.POSITIVE_INFINITY;
 /** The longest time between two wake-ups of a resting process. P59 allows six seconds between two checks of the clocks. */
 export const REST_PERIOD_MS = 5_000;
 
@@ -137,9 +139,14 @@ export class Rest {
     return () => void this.#onWake.delete(run);
   }
 
+  /** How long something that usually happens every `intervalMs` has been silent since `lastMs`, not counting a rest. */
+  silenceSince(lastMs: number, intervalMs: number): number {
+    return this.#nowMs - lastMs - this.excusedMs(lastMs, intervalMs);
+  }
+
   /**
-   * How much of the time since `lastMs` is explained by resting, for something that otherwise happens every `intervalMs`. It is
-   * less than one period, so whatever misses a wake-up is late as usual.
+   * The time that `silenceSince` does not count, for a failure detector that measures silence by itself. It is less than one
+   * period, so whatever misses a wake-up is late as usual.
    */
   excusedMs(lastMs: number, intervalMs: number): number {
     const restedUntilMs = this.isResting ? this.#nowMs : this.#wokenMs;
@@ -183,12 +190,12 @@ export function untilSharedMs(wallMs: number, periodMs: number): number {
 
 export interface RestingRuntime {
   readonly timers: RestTimers;
-  readonly rest?: Rest | undefined;
+  readonly rest: Rest;
 }
 
 /** Sets the timer of a periodic check, which waits for the next shared wake-up while the process rests. */
 export function routine({ timers, rest }: RestingRuntime, periodMs: number, run: () => void): Cancel {
-  const postponed = periodMs >= ROUTINE_MS_MIN ? rest?.postpone(periodMs, run) : undefined;
+  const postponed = periodMs >= ROUTINE_MS_MIN ? rest.postpone(periodMs, run) : undefined;
   return postponed ?? timers.after(nextRunMs(timers, periodMs), run);
 }
 

@@ -45,7 +45,7 @@ const TRIES_MAX = 3;
 
 export interface MirrorParts {
   readonly client: Client;
-  readonly runtime: Pick<Runtime, "clock" | "timers" | "random">;
+  readonly runtime: Pick<Runtime, "clock" | "timers" | "random" | "rest">;
   readonly source: MirrorSource;
   /** The bucket in this cluster. */
   readonly bucket: string;

@@ -73,7 +73,7 @@ export class WebhookLease {
     const renew = async (): Promise<void> => {
       const progress = places();
       const now = { text: JSON.stringify(progress), atMs: clock.monotonicMs() };
-      const isResting = rest?.isResting === true && now.text === last.text;
+      const isResting = rest.isResting && now.text === last.text;
       if (isResting && now.atMs - last.atMs < RESTING_SKIP_MS && (await this.#isUnawaited())) return;
       const paceOf = ({ pace }: Stored) => (pace === "awaited" ? pace : isResting ? "resting" : undefined);
       await this.#lease.update((before) => ({ ...before, places: progress, pace: paceOf(before) }));

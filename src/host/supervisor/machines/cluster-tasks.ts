@@ -97,7 +97,7 @@ export class ClusterTasks {
         (this.#hasAddedDisks && performance.now() - startedMs < IDLE_MS) ||
         this.#rounds < this.#awaitedRounds ||
         state.record.copies < copiesFor(this.#options.list);
-      if (isBusy) this.#options.runtime.rest?.use("the machine has a task");
+      if (isBusy) this.#options.runtime.rest.use("the machine has a task");
       if (!isBusy && performance.now() - reachedMs < IDLE_MS) continue;
       try {
         const client = await this.#connected(state);

@@ -63,7 +63,7 @@ export class MachineServers {
     this.#state = state;
     this.#log = log;
     this.#isRestoring = options.restored;
-    const wake = (): void => options.runtime.rest?.use("a server has ended, or is due to start");
+    const wake = (): void => options.runtime.rest.use("a server has ended, or is due to start");
     this.group = new ServerGroup({
       policy: RESTARTS,
       isFinal,
@@ -106,7 +106,7 @@ export class MachineServers {
       isMember(superNode) || path === this.#state.record.superNodeIn;
     const isChosen = (one: Directory): boolean =>
       one.dataNodes.some(mayChange) || (hasSuperNode(one) && mayChange(one.superNode));
-    this.#state.inspect(isChosen, this.#options.runtime.rest?.isResting);
+    this.#state.inspect(isChosen, this.#options.runtime.rest.isResting);
     const usable = this.#usable();
     this.#watchDisks();
     const superNode = this.#superNodeAmong(usable);

@@ -86,7 +86,7 @@ export class Machine implements Servers {
 
   async stop(): Promise<void> {
     this.#isStopped = true;
-    this.#options.runtime.rest?.use("the machine stops");
+    this.#options.runtime.rest.use("the machine stops");
     for (const close of this.#closePorts) close();
     await Promise.all([this.#entering.stop(), this.#member?.servers.group.stop(), this.#tasks?.stop()]);
     await this.#member?.state.persist();
@@ -100,7 +100,7 @@ export class Machine implements Servers {
 
   /** @throws QdfsError CLUSTER_WAITING, or why the step has failed */
   async #repair(request: RepairRequest): Promise<void> {
-    this.#options.runtime.rest?.use("a command");
+    this.#options.runtime.rest.use("a command");
     if (this.#member === undefined && request.step === "renumber") return this.#entering.confirm(request.renames);
     if (this.#member === undefined) throw new QdfsError("CLUSTER_WAITING", "this machine is not a member of a cluster yet");
     const { state, servers } = this.#member;
