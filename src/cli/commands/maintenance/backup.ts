@@ -18,8 +18,13 @@ import {
   parseMonthCount,
 } from "../../flags/backup-flags.ts";
 import { BACKUP_KEEP_DEFAULT } from "../../flags/defaults.ts";
+import { refuseStrayFlags } from "../../flags/modes.ts";
 import { yesFlag } from "../../flags/options.ts";
 import type { Output } from "../../output/output.ts";
+
+const WITH_TARGET = ["--to", "--list", "--verify", "--expire"] as const;
+const MODES = [...WITH_TARGET, "--map-only"] as const;
+type Mode = (typeof MODES)[number];
 
 const NO_FILES = "this file holds the cluster map and none of your files; `qdfs backup --to TARGET` saves everything";
 
@@ -116,44 +121,44 @@ export class BackupCommand extends ClientCommand {
   }
 
   override async run(output: Output): Promise<Exit> {
-    const [typed, ...others] = [this.to, this.list, this.verify, this.expire, this.file].filter((value) => value !== undefined);
-    if (typed === undefined || others.length > 0)
-      throw new QdfsError(
-        "BAD_USAGE",
-        "backup needs exactly one of --to, --list, --verify and --expire with a TARGET, or --map-only FILE",
-      );
-    if (this.mapOnly && this.file === undefined) throw new QdfsError("BAD_USAGE", "--map-only takes a FILE, and no TARGET");
-    if (!this.mapOnly && this.file !== undefined)
-      throw new QdfsError("BAD_USAGE", "backup needs --to or --map-only, so nothing was saved", {
-        hint: `\`${shellCommand`qdfs backup --to ${typed}`}\` saves the store. With --map-only, the file gets only the cluster map`,
-      });
-    this.#refuseStrayFlags();
-    if (this.file !== undefined) return await this.withClient((client) => saveMap(client, output, typed));
+    const { mode, typed } = this.#job();
+    if (mode === "--map-only") return await this.withClient((client) => saveMap(client, output, typed));
     const { locateTarget } = await import("../../transfers/backup-target.ts");
     const locate = (): Promise<Target> => locateTarget(typed, this, output);
-    if (this.to !== undefined) return await this.#saveStore(output, typed, locate);
+    if (mode === "--to") return await this.#saveStore(output, typed, locate);
     const timeoutMs = this.timeoutMs();
-    const inspecting = this.#inspect(output, locate);
+    const inspecting = this.#inspect(output, mode, locate);
     if (timeoutMs === undefined) return await inspecting;
     return await withTimeout(processTimers, timeoutMs, inspecting, () => {
       throw new QdfsError("DEADLINE", `not finished within --timeout ${this.timeout}`);
     });
   }
 
-  #refuseStrayFlags(): void {
-    const refuse = (needed: string, flags: Readonly<Record<string, string | boolean | undefined>>): void => {
-      const stray = Object.keys(flags).find((name) => flags[name] !== undefined && flags[name] !== false);
-      if (stray !== undefined) throw new QdfsError("BAD_USAGE", `--${stray} needs ${needed} TARGET`);
-    };
-    const { init, plain, keep, adopt, accept, sample, profile } = this;
+  /** The mode, and its TARGET or FILE. @throws QdfsError BAD_USAGE */
+  #job(): { readonly mode: Mode; readonly typed: string } {
+    const { to, list, verify, expire, file, init, plain, keep, adopt, accept, sample, profile } = this;
+    const given = { "--to": to, "--list": list, "--verify": verify, "--expire": expire, "--map-only": file };
+    const [mode, ...others] = MODES.filter((one) => given[one] !== undefined);
+    const typed = mode && given[mode];
+    if (mode === undefined || typed === undefined || others.length > 0 || (this.mapOnly && mode !== "--map-only"))
+      throw new QdfsError(
+        "BAD_USAGE",
+        "backup needs exactly one of --to, --list, --verify and --expire with a TARGET, or --map-only FILE",
+      );
+    if (mode === "--map-only" && !this.mapOnly)
+      throw new QdfsError("BAD_USAGE", "backup needs --to or --map-only, so nothing was saved", {
+        hint: `\`${shellCommand`qdfs backup --to ${typed}`}\` saves the store. With --map-only, the file gets only the cluster map`,
+      });
     const hasKeyFlag = this.backupKey !== undefined && this.backupKey !== process.env.QDFS_BACKUP_KEY_FILE;
-    const pinFlags = { accept, release: this.release[0], exempt: this.exempt[0], unexempt: this.unexempt[0] };
-    if (this.to === undefined)
-      refuse("--to", { init, adopt, ...pinFlags, exclude: this.exclude[0], unexclude: this.unexclude[0] });
-    if ((this.to ?? this.expire) === undefined) refuse("--to", { keep, "keep-monthly": this.keepMonthly });
-    if (this.verify === undefined) refuse("--verify", { sample });
-    if (this.file !== undefined) refuse("--to", { plain, profile, "endpoint-url": this.endpointUrl, "backup-key": hasKeyFlag });
+    refuseStrayFlags(mode, [
+      [["--to"], { init, adopt, exclude: this.exclude[0], unexclude: this.unexclude[0] }],
+      [["--to"], { accept, release: this.release[0], exempt: this.exempt[0], unexempt: this.unexempt[0] }],
+      [["--to", "--expire"], { keep, "keep-monthly": this.keepMonthly }],
+      [["--verify"], { sample }],
+      [WITH_TARGET, { plain, profile, "endpoint-url": this.endpointUrl, "backup-key": hasKeyFlag }],
+    ]);
     if (plain && this.backupKey) throw new QdfsError("BAD_USAGE", "--plain takes no --backup-key or QDFS_BACKUP_KEY_FILE");
+    return { mode, typed };
   }
 
   async #saveStore(output: Output, typed: string, locate: () => Promise<Target>): Promise<Exit> {
@@ -185,16 +190,16 @@ export class BackupCommand extends ClientCommand {
     return await this.withClient((client) => backUpStore(client, output, request));
   }
 
-  async #inspect(output: Output, locate: () => Promise<Target>): Promise<Exit> {
+  async #inspect(output: Output, mode: Exclude<Mode, "--to" | "--map-only">, locate: () => Promise<Target>): Promise<Exit> {
     const percent = Number(/^(\d+(?:\.\d+)?)%$/.exec(this.sample ?? "100%")?.[1]);
     if (!(percent > 0 && percent <= 100))
       throw new QdfsError("BAD_USAGE", "--sample takes a share above 0% and up to 100%, as in 5%");
     const { Backup } = await import("../../../host/backup/format/backup.ts");
     const { expireGenerations, listGenerations, verifyGenerations } = await import("../../transfers/backup-inspect.ts");
     const backup = await Backup.open(await locate(), this.backupKey || undefined);
-    if (this.expire !== undefined)
+    if (mode === "--expire")
       return await expireGenerations(output, backup, parseBackupPeriod(this.keep, output), parseMonthCount(this.keepMonthly));
-    return await (this.list === undefined ? verifyGenerations(output, backup, percent) : listGenerations(output, backup));
+    return await (mode === "--verify" ? verifyGenerations(output, backup, percent) : listGenerations(output, backup));
   }
 }
 

@@ -7,10 +7,14 @@ import { isRustfsVolume } from "../../../host/minio/rustfs.ts";
 import { administratorOf } from "../../administration/administrator.ts";
 import { WriteCommand } from "../../base/write-command.ts";
 import { compatOption } from "../../flags/compat-flag.ts";
+import { refuseStrayFlags } from "../../flags/modes.ts";
 import { nothingToPrepare, prepareOption, prepareRateOf, prepareRateOption } from "../../flags/prepare-flags.ts";
 import { unencryptedFlag } from "../../flags/unencrypted-flag.ts";
 import { widerAccessFlag } from "../../flags/wider-access-flag.ts";
 import type { Output } from "../../output/output.ts";
+
+const DIRECTORY = "a directory of MinIO";
+type Mode = "a bucket" | "--left-out" | typeof DIRECTORY;
 
 export class ImportCommand extends WriteCommand {
   static override paths = [["import"]];
@@ -110,37 +114,40 @@ export class ImportCommand extends WriteCommand {
   protected override readonly mutates = true;
 
   protected override writePurpose(): WritePurpose {
-    return this.leftOut || this.#isMinioDirectory() ? "recovery" : "import";
-  }
-
-  #isMinioDirectory(): boolean {
-    const { url, rest } = this;
-    if (url.includes("://")) return false;
-    return (
-      /^[./]|^[^:]*\{\w+\.\.\.\w+\}/.test(url) ||
-      (rest.length > 1 && rest.some(isMinioVolume)) ||
-      isMinioVolume(url) ||
-      isRustfsVolume(url)
-    );
+    return this.#mode() === "a bucket" ? "import" : "recovery";
   }
 
   protected override get needsNamedStore(): boolean {
     return !this.dryRun;
   }
 
+  #mode(): Mode {
+    if (this.leftOut) return "--left-out";
+    return isMinioDirectory(this.url, this.rest) ? DIRECTORY : "a bucket";
+  }
+
   override async run(output: Output): Promise<Exit> {
-    if (this.rest.length > 1 && (this.leftOut || !this.#isMinioDirectory()))
-      throw new QdfsError("BAD_USAGE", "too many arguments: a URL takes at most one TARGET");
-    const bytesPerSec = prepareRateOf(this);
-    if (this.prepare && (this.leftOut || !this.#isMinioDirectory())) throw nothingToPrepare();
-    if (!this.verifies && (!this.dryRun || this.leftOut || !this.#isMinioDirectory()))
+    const { deletes, overwrites, endpointUrl, profile, preserve } = this;
+    const [mode, bytesPerSec] = [this.#mode(), prepareRateOf(this)];
+    if (this.prepare && mode !== DIRECTORY) throw nothingToPrepare();
+    if (!this.verifies && !(this.dryRun && mode === DIRECTORY))
       throw new QdfsError("BAD_USAGE", "--no-verify applies only to --dry-run with a directory of MinIO");
-    if (this.leftOut) return await this.fetchLeftOut(output);
-    if (this.#isMinioDirectory()) return await this.fromDirectory(output, bytesPerSec);
-    if (this.leaveOut || this.rootUser !== undefined)
-      throw new QdfsError("BAD_USAGE", "--leave-out and --root-user apply only to a directory of MinIO", {
+    if (this.leaveOut && mode === "a bucket")
+      throw new QdfsError("BAD_USAGE", `--leave-out applies only to ${DIRECTORY}`, {
         hint: "--left-out fetches the objects that a move has left out",
       });
+    refuseStrayFlags(mode, [
+      [["a bucket"], { delete: deletes, preserve }],
+      [["a bucket", DIRECTORY], { overwrite: overwrites }],
+      [["a bucket", "--left-out"], { "endpoint-url": endpointUrl, profile }],
+      [[DIRECTORY], { "leave-out": this.leaveOut, "root-user": this.rootUser }],
+    ]);
+    if (mode === DIRECTORY) return await this.#fromDirectory(output, bytesPerSec);
+    return await (mode === "a bucket" ? this.#fromBucket(output) : this.#fetchLeftOut(output));
+  }
+
+  async #fromBucket(output: Output): Promise<Exit> {
+    if (this.rest.length > 1) throw new QdfsError("BAD_USAGE", "too many arguments: a URL takes at most one TARGET");
     const { importBucket, openSource, parsePreserve } = await import("../../transfers/import-bucket.ts");
     const keep = parsePreserve(this.preserve);
     const source = await openSource(this.url, { endpointUrl: this.endpointUrl, profile: this.profile }, output);
@@ -163,32 +170,23 @@ export class ImportCommand extends WriteCommand {
     });
   }
 
-  private async fetchLeftOut(output: Output): Promise<Exit> {
-    const { rest, endpointUrl, profile, preserve, rootUser } = this;
-    if (this.deletes || this.overwrites || this.leaveOut || [rest[0], preserve, rootUser].some((value) => value !== undefined))
-      throw new QdfsError(
-        "BAD_USAGE",
-        "--left-out takes no TARGET, --delete, --overwrite, --preserve, --leave-out or --root-user",
-      );
-    if (!this.url.includes("://"))
-      throw new QdfsError("BAD_USAGE", "--left-out needs the URL of the running MinIO, such as http://HOST:PORT", {
+  async #fetchLeftOut(output: Output): Promise<Exit> {
+    if (!this.url.includes("://") || this.rest.length > 0)
+      throw new QdfsError("BAD_USAGE", "--left-out takes only the URL of the running MinIO, such as http://HOST:PORT", {
         hint: "to copy a directory without what cannot be copied, use --leave-out",
       });
     const { openSource } = await import("../../transfers/import-bucket.ts");
     const { importLeftOut } = await import("../../transfers/import-left-out.ts");
-    const source = await openSource(this.url, { endpointUrl, profile }, output, true);
+    const source = await openSource(this.url, { endpointUrl: this.endpointUrl, profile: this.profile }, output, true);
     return await this.withClient((client) => importLeftOut(client, output, source, this));
   }
 
-  private async fromDirectory(output: Output, bytesPerSec: number | undefined): Promise<Exit> {
-    const { rest, endpointUrl, profile, preserve } = this;
-    if (this.deletes || [endpointUrl, profile, preserve].some((value) => value !== undefined))
-      throw new QdfsError("BAD_USAGE", "a directory of MinIO takes no --delete, --endpoint-url, --profile or --preserve");
+  async #fromDirectory(output: Output, bytesPerSec: number | undefined): Promise<Exit> {
     const { findDrives, importDirectory, prepareDirectory, previewDirectory } = await import(
       "../../transfers/import-directory.ts"
     );
     const rootUser = this.rootUser ?? (process.env.MINIO_ROOT_USER || undefined);
-    const drives = findDrives([this.url, ...rest]);
+    const drives = findDrives([this.url, ...this.rest]);
     const options = {
       drives,
       leavesOut: this.leaveOut,
@@ -202,4 +200,10 @@ export class ImportCommand extends WriteCommand {
       return await this.withClient((client) => prepareDirectory(client.savingSpace(), output, options, bytesPerSec));
     return await this.withClient((client) => importDirectory(client.savingSpace(), this.addresses(), output, options));
   }
+}
+
+function isMinioDirectory(first: string, rest: readonly string[]): boolean {
+  if (first.includes("://")) return false;
+  const looksLocal = /^[./]|^[^:]*\{\w+\.\.\.\w+\}/.test(first);
+  return looksLocal || (rest.length > 1 && rest.some(isMinioVolume)) || isMinioVolume(first) || isRustfsVolume(first);
 }
