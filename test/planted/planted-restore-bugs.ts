@@ -72,11 +72,11 @@ export const RESTORE_GUARD_BUGS: readonly UnitTestBug[] = [
       "is rewritten",
     ],
   ]),
-  ...disabledGuards("src/host/backup/settings/new-readers.ts", PROTECTION, [
+  ...disabledGuards("src/frontends/iam/reach/copy-readers.ts", PROTECTION, [
     [
       "a restore overlooks the readers of one folder",
-      "if (isMarker(path) && patterns.some((pattern) => mayMatchBelow(pattern, resource)))",
-      "if (false)",
+      "isMarker(from) ? sampleEndings(scopes, user.name)",
+      "isMarker(from) ? sampleEndings([], user.name)",
       "new readers",
     ],
   ]),

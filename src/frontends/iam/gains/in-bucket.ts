@@ -7,7 +7,7 @@ import type { Statement } from "../policy/parse.ts";
 import { ANY_TEXT, type Pattern } from "../policy/pattern.ts";
 import { sampleEndings } from "../policy/sample-keys.ts";
 import { directReach } from "../reach/audience.ts";
-import { ACTIONS_OF, ALLOWED, type Allowance, Probe, REFUSED, UNCONDITIONAL } from "../reach/probe.ts";
+import { ACTIONS_OF, ALLOWED, type Allowance, includes, Probe, REFUSED } from "../reach/probe.ts";
 import type { Holder } from "./side.ts";
 import type { TokenState } from "./state.ts";
 
@@ -113,15 +113,6 @@ function samplePairs(
     pairs.push(drops ? [sent, shorter] : [shorter, sent]);
   }
   return { pairs, isComplete };
-}
-
-/** True only if `wider` allows every request that `narrower` allows. */
-function includes(wider: Allowance, narrower: Allowance): boolean {
-  if (wider.extent === "all" || narrower.extent === "none") return true;
-  if (wider.extent !== narrower.extent) return false;
-  const hasAll = (list: "granting" | "limiting"): boolean =>
-    wider[list].includes(UNCONDITIONAL) || narrower[list].every((one) => wider[list].includes(one));
-  return hasAll("granting") && hasAll("limiting") && wider.denying.every((one) => narrower.denying.includes(one));
 }
 
 function judgeOf({ audited, holder }: Standing): Judge {

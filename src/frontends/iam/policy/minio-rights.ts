@@ -8,6 +8,7 @@ import { ACTIONS, type Action, isOfObjects, OF_VERSION } from "./actions.ts";
 import { coversResource } from "./decide.ts";
 import { listOf, type Statement, type StatementSource } from "./parse.ts";
 import { matches, parsePattern } from "./pattern.ts";
+import { sampleKeys } from "./sample-keys.ts";
 
 /** A kind of request, with the action that it needs here and the one that MinIO checks. */
 interface Need {
@@ -26,8 +27,6 @@ const ARN = "arn:aws:s3:::";
 /** Stands for wildcards and for the name of the user in samples. */
 const ANY = "~";
 const CALLER = { name: ANY, accessKey: ANY };
-/** Limits the samples that combine the bucket of one resource with the key of another. */
-const COMBINATIONS_MAX = 500;
 const COPYING = "to copy an object that has tags";
 const GRANTING = "to grant it in a bucket policy";
 const TAGGING = "to upload or copy with tags";
@@ -136,14 +135,10 @@ function coversOnMinio({ resources, isNotResource }: Statement, resource: string
 }
 
 function samplesOf(statements: readonly Statement[]): Record<"buckets" | "objects", readonly string[]> {
-  const written = statements.flatMap(({ resources }) =>
-    resources.map((pattern) => pattern.map((part) => (typeof part === "string" ? part : ANY)).join("")),
-  );
+  const patterns = statements.flatMap(({ resources }) => resources);
+  const written = patterns.map((pattern) => pattern.map((part) => (typeof part === "string" ? part : ANY)).join(""));
   const buckets = [...new Set([ANY, ...written.map(bucketOf)])].filter((bucket) => bucket !== "");
-  const objects = written.filter((text) => /^[^/]+\/./s.test(text));
-  const keys = [...new Set([`/${ANY}`, ...objects.map((text) => text.slice(text.indexOf("/")))])];
-  const combined = keys.slice(0, Math.ceil(COMBINATIONS_MAX / buckets.length)).flatMap((key) => buckets.map((one) => one + key));
-  return { buckets, objects: [...new Set([...objects, ...combined])] };
+  return { buckets, objects: buckets.flatMap((one) => sampleKeys(one, patterns, ANY).keys.map((key) => `${one}/${key}`)) };
 }
 
 /** The Allow statements that restore what was lost. */

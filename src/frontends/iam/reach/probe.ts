@@ -44,9 +44,18 @@ export interface Allowance {
   readonly denying: readonly string[];
 }
 
-export const UNCONDITIONAL = "";
+const UNCONDITIONAL = "";
 export const REFUSED: Allowance = { extent: "none", granting: [], limiting: [], denying: [] };
 export const ALLOWED: Allowance = { ...REFUSED, extent: "all" };
+
+/** True only if `wider` allows every request that `narrower` allows. */
+export function includes(wider: Allowance, narrower: Allowance): boolean {
+  if (wider.extent === "all" || narrower.extent === "none") return true;
+  if (wider.extent !== narrower.extent) return false;
+  const hasAll = (list: "granting" | "limiting"): boolean =>
+    wider[list].includes(UNCONDITIONAL) || narrower[list].every((one) => wider[list].includes(one));
+  return hasAll("granting") && hasAll("limiting") && wider.denying.every((one) => narrower.denying.includes(one));
+}
 
 export class Probe {
   /** All statements that can apply to the caller. */

@@ -22,13 +22,13 @@ import type { Situation } from "./situation.ts";
 const NAMES_SHOWN_MAX = 5;
 
 /** The reasons for which a restore is refused without --accept-wider-access. */
-export function lostProtection(
+export async function lostProtection(
   stores: Stores,
   usersAfter: Users,
   plans: readonly BucketPlan[],
   placement: Placement,
   { withUsers, isSameStore }: Situation,
-): readonly string[] {
+): Promise<readonly string[]> {
   const { client, saved, present } = stores;
   const losses = plans.flatMap((plan) => plan.losses);
   if (saved.isSecure && client.map.security?.mode !== SecurityMode.SECURE)
@@ -37,7 +37,7 @@ export function lostProtection(
     losses.push("the saved store was encrypted, and this one is not (see --encrypt)");
   const inForce = withUsers ? [present, saved] : [present];
   const keys = inForce.flatMap((one) => one.keys);
-  const readers = new Set(newReaders(usersAfter, keys, inForce.flatMap(providersIn), placement, client.timeMs()));
+  const readers = new Set(await newReaders(usersAfter, keys, inForce.flatMap(providersIn), placement, client.timeMs()));
   if (readers.size > 0)
     losses.push(
       `the rights of ${someOf([...readers])} let them read files in ${JSON.stringify(placement.to)} that they may not read in ${JSON.stringify(placement.from)}`,

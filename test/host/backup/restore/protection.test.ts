@@ -57,6 +57,9 @@ test.each([
   expect(resources).toStrictEqual([resource && [`arn:aws:s3:::${resource}`]]);
 });
 
+const ALL_BUCKETS = { from: "/", to: "/copy/" };
+const FROM_OFFICE = { Condition: { IpAddress: { "aws:SourceIp": "192.0.2.0/24" } } };
+
 test.each([
   ["the copy", [allow("copy/*")], ["anna"]],
   ["a folder of the copy", [allow("copy/reports/*")], ["anna"]],
@@ -64,11 +67,19 @@ test.each([
   ["both places", [allow("copy/*"), allow("docs/*")], []],
   ["neither place", [allow("other/*"), deny("docs/*")], []],
   ["all but the copy", [allow("*"), deny("copy/*")], []],
-])("the new readers of a copy, if a user may read %s", (_, statements, readers) => {
+  ["old versions only in the copy", [allow("*"), deny("docs/*", { Action: "s3:GetObjectVersion" })], ["anna"]],
+  ["the original only from one address", [statement("Allow", "docs/*", FROM_OFFICE), allow("copy/*")], ["anna"]],
+  ["everything, but not the original from one address", [allow("*"), deny("docs/*", FROM_OFFICE)], ["anna"]],
+  ["everything, but nothing from one address", [allow("*"), allow("copy/*"), deny("*", FROM_OFFICE)], []],
+  ["everything, and all buckets are copied", [allow("*")], [], ALL_BUCKETS],
+  ["all but one of the copied buckets", [allow("*"), deny("docs/*")], ["anna"], ALL_BUCKETS],
+  ["one of the copied buckets in both places", [allow("docs/*"), allow("copy/docs/*")], [], ALL_BUCKETS],
+  ["only the copy of one file", [allow("copy/a")], ["anna"], { from: "/docs/a", to: "/copy/a" }],
+])("the new readers of a copy, if a user may read %s", async (_, statements, readers, placement = COPY) => {
   const policy = putPolicy("rights", policyText(statements));
   const users = usersWith(policy, addUser("anna", undefined), attachPolicies({ user: "anna" }, ["rights"]));
-  expect(newReaders(users, [], [], COPY, NOW_MS)).toEqual(readers);
-  expect(newReaders(users, [], [], IN_PLACE, NOW_MS)).toEqual([]);
+  expect(await newReaders(users, [], [], placement, NOW_MS)).toEqual(readers);
+  expect(await newReaders(users, [], [], IN_PLACE, NOW_MS)).toEqual([]);
 });
 
 const withAnna = (secret: string) => ({ users: usersWith(addUser("anna", secret)) });
@@ -78,14 +89,14 @@ test.each([
   ["is not encrypted", { isEncrypted: true }, {}, "was encrypted"],
   ["has a key for only the copy", { keys: [KEY] }, { keys: [{ ...KEY, prefixes: ["/copy"] }] }, 'the rights of "app"'],
   ["has a namesake of a user", withAnna("saved-secret"), withAnna("other-secret"), "somebody else"],
-])("files lose protection in a store that %s", (_, savedFields, presentFields, reason) => {
+])("files lose protection in a store that %s", async (_, savedFields, presentFields, reason) => {
   const saved = settingsWith(savedFields);
   const lossesIn = (present) => {
     const client = { map: { security: present.isSecure ? { mode: SecurityMode.SECURE } : undefined }, timeMs: () => NOW_MS };
     return lostProtection({ client, saved, present }, usersIn(present), [{ ...SHARED, isNew: true, losses: [] }], COPY, {});
   };
-  expect(lossesIn(settingsWith(presentFields))).toEqual([expect.stringContaining(reason)]);
-  expect(lossesIn(saved)).toEqual([]);
+  expect(await lossesIn(settingsWith(presentFields))).toEqual([expect.stringContaining(reason)]);
+  expect(await lossesIn(saved)).toEqual([]);
 });
 
 test.each([
