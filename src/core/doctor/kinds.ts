@@ -1,4 +1,4 @@
-/** Every kind of finding, with its meaning. Scripts rely on these names. `npm run docs` makes docs/reference/findings.md of it. */
+/** Every kind of finding, with its meaning. Scripts rely on these names. `npm run docs` lists them in the reference. */
 import { ALARM_KINDS } from "../cluster/health/alarm.ts";
 
 export const FINDING_KINDS = {
@@ -154,6 +154,8 @@ export const FINDING_KINDS = {
   "backup-inexact": "a generation has a newer state of some files than the store had when the run began",
   "backup-pinned": "a backup has a pinned generation, because data may have been lost",
   "backup-expiry-held": "the expiry of old generations is held back",
+  "backup-expiry-failed": "old generations could not be deleted",
+  "backup-near-limit": "a backup is close to its largest possible size",
   "backup-archived": "a restore would fail, because the target has archived files of the backup",
   "backup-lifecycle": "a lifecycle rule of the target may delete objects that the backup needs",
   "backup-versioned": "the target keeps old versions, so expired generations still take space",

@@ -1,4 +1,4 @@
-/** Asks the authorizer whether the policies of a user let it read a copy of a file or folder where it may not read the original. */
+/** Asks the authorizer whether the policies of a user let it read more of a copy than of the original file or folder. */
 import { isMarker } from "../../../core/base/register-name.ts";
 import { defaultSettings } from "../../../core/bucket-settings/settings.ts";
 import type { AuditedBucket } from "../effective-grants.ts";
