@@ -195,6 +195,13 @@ describe("imports", () => {
     expect(owners.map(({ file }) => file)).toEqual(["src/adapters/runtime/libc.ts"]);
   });
 
+  test("one file declares the constants of the kernel", () => {
+    const declares = /\bconst \[?(PROT|MAP|MADV|MFD|POSIX_FADV|RWF|AF|SO|SOL|O|F)_[A-Z_\d, ]+\]? = \[?-?\d/;
+    const callers = sources.filter(({ file, code }) => /oadLibc\(/.test(code) && file !== "src/adapters/runtime/libc.ts");
+    expect(callers.length).toBeGreaterThan(5);
+    expect(callers.filter(({ text }) => declares.test(text)).map(({ file }) => file)).toEqual([]);
+  });
+
   test("one file flushes, because fsync alone is not enough on macOS", () => {
     const flushes = /\bf(data)?syncSync\b|\bf(data)?sync\(|promisify\(f(data)?sync|\.datasync\(|\bflush: true/;
     const owners = sources.filter(({ file, code }) => !/^src\/(tools|verify)\//.test(file) && flushes.test(code));

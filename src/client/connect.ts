@@ -1,14 +1,11 @@
 /** Connects the client's logic to the network, the disk and the real clock. */
 
 import { realRuntime } from "../adapters/runtime/runtime.ts";
+import { clientRoutes } from "../adapters/same-machine/choose-routes.ts";
 import { HttpBulkClient } from "../adapters/transport/http/bulk-client.ts";
-import { CachedChunkConnections } from "../adapters/transport/http/cached-chunks.ts";
-import { HttpConnections } from "../adapters/transport/http/connections.ts";
+import type { HttpConnections } from "../adapters/transport/http/connections.ts";
 import { HttpControlDialer } from "../adapters/transport/http/control.ts";
 import { askCertificate } from "../adapters/transport/http/introduction.ts";
-import { LocalChunkConnections } from "../adapters/transport/http/local-chunks.ts";
-import { mappedBuffers } from "../adapters/transport/http/memory-files.ts";
-import { SharedBodies } from "../adapters/transport/http/shared-bodies.ts";
 import { WebSocketSessionDialer } from "../adapters/transport/http/web-socket-session.ts";
 import { credentialsOf, onBehalfOf } from "../core/access/credentials.ts";
 import { keyFromSeed } from "../core/access/keys.ts";
@@ -77,11 +74,7 @@ export async function connect(options: ConnectOptions & InternalOptions = {}, { 
       const [node, other] = client?.map.nodes ?? [];
       return node?.http === http && other === undefined ? localFiles(node.diskId) : undefined;
     });
-  const bodies = new SharedBodies(runtime.timers);
-  const forChunks = (): HttpConnections => {
-    if (findFiles) return new LocalChunkConnections(findFiles);
-    return isLocal ? new CachedChunkConnections(isLocal, readResident, bodies) : new HttpConnections();
-  };
+  const routes = clientRoutes({ findFiles, isLocal, readResident }, runtime.timers);
   client = await assemble({
     addresses: token?.addresses ?? given,
     cache: cacheDir === null ? noMapCache : new FileMapCache(cacheDir, runtime.random),
@@ -92,16 +85,16 @@ export async function connect(options: ConnectOptions & InternalOptions = {}, { 
     retryTimeoutMs: options.retryTimeoutMs,
     soleReplicaTimeoutMs: options.soleReplicaTimeoutMs,
     openSpill: options.openSpill,
-    sharedMemory: isLocal && !findFiles ? mappedBuffers : undefined,
+    sharedMemory: routes.sharedMemory,
     chunkCache: options.chunkCache,
     cacheGroup: options.cacheGroup,
     isLocal,
     findFiles,
     traceparent: options.traceparent,
-    ...connectionsWith(runtime, credentials, clusterId, forChunks(), usesPollSockets),
+    ...connectionsWith(runtime, credentials, clusterId, routes.connections(), usesPollSockets),
     onBehalfOf:
       credentials &&
-      ((owner) => connectionsWith(runtime, onBehalfOf(owner, credentials), clusterId, forChunks(), usesPollSockets)),
+      ((owner) => connectionsWith(runtime, onBehalfOf(owner, credentials), clusterId, routes.connections(), usesPollSockets)),
   });
   return client;
 }

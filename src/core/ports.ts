@@ -378,27 +378,27 @@ export interface CachedChunk {
 }
 
 /** Verified bytes that the kernel holds in its page cache. Each can be taken once, in order. */
-export interface PinnedBytes {
+export interface ZeroCopyBytes {
   readonly leftBytes: number;
   /** Passes up to `bytesMax` bytes to the socket with this descriptor, without waiting or copying. Returns how many. */
   sendTo(socket: number, bytesMax: number): number;
   /** Takes as many bytes as fit into `target`, and returns that part of it. */
   copyTo(target: Uint8Array): Uint8Array;
   /** Takes over the files from which the bytes come. The caller must close them, even after `release`. */
-  takeFiles(): PinnedFiles;
+  takeFiles(): ZeroCopyFiles;
   /** Drops the bytes that are left, and closes the files unless they were taken. */
   release(): void;
 }
 
-/** The files behind pinned bytes. They are open, so it does not matter whether they are moved, replaced or deleted. */
-export interface PinnedFiles {
+/** The files behind zero-copy bytes. They are open, so it does not matter whether they are moved, replaced or deleted. */
+export interface ZeroCopyFiles {
   /** Whether one was changed in place after the verification. That also changes bytes which a socket has not sent yet. */
   haveChanged(): boolean;
   close(): void;
 }
 
-/** Verifies a chunk, and pins its bytes start … end (inclusive). Undefined: it is damaged, or has to be copied instead. */
-export type PinChunk<Pinned = PinnedBytes> = (chunk: CachedChunk, start: number, end: number) => Pinned | undefined;
+/** Verifies a chunk, and holds the pages of its bytes start … end (inclusive). Undefined: it is damaged, or must be copied. */
+export type ZeroCopySource<Pages = ZeroCopyBytes> = (chunk: CachedChunk, start: number, end: number) => Pages | undefined;
 
 export interface ChunkRequest {
   /** The caller has another way to get the bytes, so a slow server gets no more time than a dead one. */

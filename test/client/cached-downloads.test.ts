@@ -23,7 +23,7 @@ const VERSION = { sizeBytes: 3 * MIB, extents: extentsOf(CHUNKS, MIB) };
 const WANTED = Buffer.concat(PARTS).subarray(1, -1);
 
 /** Downloads all but the first and the last byte. `fault` happens to the cached read of chunk 1. */
-function started(fault?: string, { shards = 1, pin = undefined } = {}) {
+function started(fault?: string, { shards = 1, zeroCopy = undefined } = {}) {
   const runtime = new FakeRuntime(1);
   const seen = { asked: [], read: [], fetched: [] };
   const get = async (_node, { chunk }, _signal, _allocate, onCached) => {
@@ -44,7 +44,7 @@ function started(fault?: string, { shards = 1, pin = undefined } = {}) {
   const limits = new TransferLimits(runtime);
   const holder = { map: {}, configurationOfChunk: async () => ({ number: 1, sets: [{ nodes: [1] }] }) };
   const ports = { runtime, limits, holder, stores: { readOrder: (nodes) => nodes, readMs: () => 0, get } };
-  const pieces = download(ports, "/f", VERSION, { range: { start: 1, end: 3 * MIB - 2 }, passing: true, pin });
+  const pieces = download(ports, "/f", VERSION, { range: { start: 1, end: 3 * MIB - 2 }, passing: true, zeroCopy });
   return { runtime, seen, pieces, memory: limits.downloads };
 }
 
@@ -69,59 +69,59 @@ test("a chunk is joined from its cached data shards, of which the last may be sh
   expect(seen.fetched).toEqual([]);
 });
 
-/** Like `started`, but all chunks except `refused` can be pinned. */
-function pinning(refused?: number) {
-  const pins = [];
-  const pin = ({ files: [{ path }] }, start, end) => {
+/** Like `started`, but all chunks except `refused` can be sent by zero copy. */
+function withZeroCopy(refused?: number) {
+  const held = [];
+  const zeroCopy = ({ files: [{ path }] }, start, end) => {
     if (Number(path) === refused) return undefined;
-    const pinned = {
+    const pages = {
       leftBytes: end + 1 - start,
       copyTo(target) {
-        const copiedBytes = PARTS[path].copy(target, 0, end + 1 - pinned.leftBytes, end + 1);
-        pinned.leftBytes -= copiedBytes;
+        const copiedBytes = PARTS[path].copy(target, 0, end + 1 - pages.leftBytes, end + 1);
+        pages.leftBytes -= copiedBytes;
         return target.subarray(0, copiedBytes);
       },
       release() {
-        pinned.leftBytes = 0;
+        pages.leftBytes = 0;
       },
     };
-    pins.push(pinned);
-    return pinned;
+    held.push(pages);
+    return pages;
   };
-  return { ...started(undefined, { pin }), pins };
+  return { ...started(undefined, { zeroCopy }), held };
 }
 
 const taken = (piece, sizeBytes = MIB) =>
   Buffer.from(piece instanceof Uint8Array ? piece : piece.copyTo(new Uint8Array(sizeBytes)));
 
-test("chunks are pinned instead of read, except those that cannot be", async () => {
-  const { seen, pieces, memory, pins } = pinning(1);
+test("chunks are sent by zero copy instead of being read, except those that cannot be", async () => {
+  const { seen, pieces, memory, held } = withZeroCopy(1);
   expect(Buffer.concat(await Array.fromAsync(pieces, (piece) => taken(piece))).equals(WANTED)).toBe(true);
-  expect([pins.length, seen.read, seen.fetched, memory.usedBytes]).toEqual([2, [1], [], 0]);
+  expect([held.length, seen.read, seen.fetched, memory.usedBytes]).toEqual([2, [1], [], 0]);
 });
 
-test("a reader that leaves a pinned chunk holds neither it nor memory", async () => {
-  const { pieces, memory, pins } = pinning();
+test("a reader that leaves a zero-copy chunk holds neither it nor memory", async () => {
+  const { pieces, memory, held } = withZeroCopy();
   await pieces.next();
   await pieces.return();
-  expect([pins.map(({ leftBytes }) => leftBytes), memory.usedBytes]).toEqual([[0], 0]);
+  expect([held.map(({ leftBytes }) => leftBytes), memory.usedBytes]).toEqual([[0], 0]);
 });
 
-test("a slow reader loses its pin, and gets the rest of the chunk without another read", async () => {
-  const { runtime, seen, pieces, memory, pins } = pinning();
+test("a slow reader loses its pages, and gets the rest of the chunk without another read", async () => {
+  const { runtime, seen, pieces, memory, held } = withZeroCopy();
   const first = taken((await pieces.next()).value, 1_000);
   runtime.advance(SLOW_READER_MS);
-  expect(pins[0].leftBytes).toBe(0);
+  expect(held[0].leftBytes).toBe(0);
   expect(Buffer.concat([first, ...(await Array.fromAsync(pieces, (piece) => taken(piece)))]).equals(WANTED)).toBe(true);
   expect([seen.asked, seen.read, memory.usedBytes]).toEqual([[0, 1, 2], [], 0]);
 });
 
-test("a download whose memory is reclaimed while a chunk is pinned continues with the next byte", async () => {
-  const { pieces, memory, pins } = pinning();
+test("a download whose memory is reclaimed while it holds pages continues with the next byte", async () => {
+  const { pieces, memory, held } = withZeroCopy();
   const beginWait = spyOn(memory, "beginWait");
   const first = taken((await pieces.next()).value, 1_000);
   beginWait.mock.calls[0][0].reclaim();
-  expect([pins[0].leftBytes, memory.usedBytes]).toEqual([0, 0]);
+  expect([held[0].leftBytes, memory.usedBytes]).toEqual([0, 0]);
   expect(Buffer.concat([first, ...(await Array.fromAsync(pieces, (piece) => taken(piece)))]).equals(WANTED)).toBe(true);
 });
 

@@ -13,11 +13,11 @@ export const DISK_BUGS: readonly UnitTestBug[] = [
     ["a staged file with another checksum is acknowledged", "|| staged.checksum !== checksum", ""],
     ["a directory is flushed before the bytes of its new file are written out", "isWrittenOut ? both(", "true ? both("],
   ]),
-  ...disabledGuards("src/adapters/storage/datanode/chunk-files.ts", "test/adapters/transport/http/local-chunks.test.ts", [
+  ...disabledGuards("src/adapters/storage/datanode/chunk-files.ts", "test/adapters/same-machine/own-files.test.ts", [
     ["a staged file is deleted while its gateway still needs it", "if (nowMs - writtenMs > STAGED_AGE_MS_MAX) rmSync", "rmSync"],
     ["a gateway stages chunks with another key than the DataNode's", "const ofKey = key === undefined ?", "const ofKey = true ?"],
   ]),
-  ...disabledGuards("src/adapters/storage/files/sealing-key.ts", "test/adapters/transport/http/local-chunks.test.ts", [
+  ...disabledGuards("src/adapters/storage/files/sealing-key.ts", "test/adapters/same-machine/own-files.test.ts", [
     ["a gateway reads an encrypted chunk without authenticating it", "return opening.isWhole();", "return true;"],
   ]),
   ...disabledGuards("src/adapters/storage/datanode/chunk-files.ts", "test/adapters/storage/chunk-files.test.ts", [

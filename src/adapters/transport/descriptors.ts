@@ -1,6 +1,20 @@
 /** The file descriptors of this process, and the TCP connections behind them. Linux only. */
+
 import { closeSync, openSync, readdirSync, readFileSync } from "node:fs";
 import { type LibcCalls, loadLibc, tryLoadLibc } from "../runtime/libc.ts";
+import {
+  AF_INET,
+  AF_INET6,
+  IPPROTO_TCP,
+  SHUT_RDWR,
+  SIOCOUTQ,
+  SO_BUF_LOCK,
+  SO_RCVBUF,
+  SOL_SOCKET,
+  TCP_CONGESTION,
+  TCP_INFO,
+  TCP_NOTSENT_LOWAT,
+} from "../runtime/linux.ts";
 
 export interface AcceptedSocket {
   /** The peer's address. */
@@ -12,20 +26,20 @@ export interface AcceptedSocket {
   end(): void;
 }
 
-const [AF_INET, AF_INET6, SHUT_RDWR] = [2, 10, 2];
 /** The levels and numbers of socket options. */
-const SO_RCVBUF = [1, 8] as const;
-const SO_BUF_LOCK = [1, 72] as const;
-const TCP_INFO = [6, 11] as const;
-const TCP_CONGESTION = [6, 13] as const;
-const TCP_NOTSENT_LOWAT = [6, 25] as const;
+const OPTIONS = {
+  receiveBuffer: [SOL_SOCKET, SO_RCVBUF],
+  bufferLock: [SOL_SOCKET, SO_BUF_LOCK],
+  info: [IPPROTO_TCP, TCP_INFO],
+  congestion: [IPPROTO_TCP, TCP_CONGESTION],
+  unsentLimit: [IPPROTO_TCP, TCP_NOTSENT_LOWAT],
+} as const;
 /** The position of `tcpi_last_data_sent` in `struct tcp_info`, in words of 32 bits. */
 const LAST_DATA_SENT = 11;
 /** The position of `tcpi_bytes_acked`, which takes two words. */
 const BYTES_ACKED = 30;
 /** The position of `tcpi_notsent_bytes`. */
 const NOTSENT_BYTES = 36;
-const SIOCOUTQ = 0x5411;
 /** The size of `struct sockaddr_storage`. */
 const SOCKADDR_BYTES = 128;
 
@@ -93,29 +107,34 @@ function socketOption(
  * transfer, and a container's memory limit counts them. Returns whether the limit was set.
  */
 export function limitSocketBuffer(socket: object, buffer: "unsent" | "received", sizeBytes: number): boolean {
-  return socketOption("set", socket, buffer === "unsent" ? TCP_NOTSENT_LOWAT : SO_RCVBUF, Uint32Array.of(sizeBytes));
+  return socketOption(
+    "set",
+    socket,
+    buffer === "unsent" ? OPTIONS.unsentLimit : OPTIONS.receiveBuffer,
+    Uint32Array.of(sizeBytes),
+  );
 }
 
 /** Lets the kernel size the buffer again. Returns false if it cannot: the receive buffer needs Linux 5.14. */
 export function unlimitSocketBuffer(socket: object, buffer: "unsent" | "received"): boolean {
-  return socketOption("set", socket, buffer === "unsent" ? TCP_NOTSENT_LOWAT : SO_BUF_LOCK, Uint32Array.of(0));
+  return socketOption("set", socket, buffer === "unsent" ? OPTIONS.unsentLimit : OPTIONS.bufferLock, Uint32Array.of(0));
 }
 
 /** Chooses the congestion control that every Linux has and lets every user choose. It does not pace segments. */
 export function useReno(socket: object): boolean {
-  return socketOption("set", socket, TCP_CONGESTION, Buffer.from("reno"));
+  return socketOption("set", socket, OPTIONS.congestion, Buffer.from("reno"));
 }
 
 /** How long ago the kernel last sent data on this connection. Undefined if that is unknown. */
 export function sinceLastSentMs(socket: object): number | undefined {
   const info = new Uint32Array(LAST_DATA_SENT + 1);
-  return socketOption("get", socket, TCP_INFO, info) ? info[LAST_DATA_SENT] : undefined;
+  return socketOption("get", socket, OPTIONS.info, info) ? info[LAST_DATA_SENT] : undefined;
 }
 
 /** Whether the kernel is known to have transmitted all bytes that were written to this connection. */
 export function hasTransmittedAll(socket: object): boolean {
   const info = new Uint32Array(NOTSENT_BYTES + 1);
-  return socketOption("get", socket, TCP_INFO, info) && info[NOTSENT_BYTES] === 0;
+  return socketOption("get", socket, OPTIONS.info, info) && info[NOTSENT_BYTES] === 0;
 }
 
 export interface SendQueue {
@@ -131,7 +150,7 @@ export function sendQueueOf(socket: object): SendQueue | undefined {
   const [queued, info] = [new Uint32Array(1), new Uint32Array(BYTES_ACKED + 2)];
   libc ??= tryLoadLibc(SOCKET_CALLS);
   if (descriptor === undefined || libc?.ioctl(descriptor, SIOCOUTQ, queued) !== 0) return undefined;
-  if (!socketOption("get", socket, TCP_INFO, info)) return undefined;
+  if (!socketOption("get", socket, OPTIONS.info, info)) return undefined;
   const [low = 0, high = 0] = info.subarray(BYTES_ACKED);
   return { acknowledgedBytes: high * 2 ** 32 + low, queuedBytes: queued[0] ?? 0 };
 }

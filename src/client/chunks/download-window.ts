@@ -12,7 +12,7 @@
 import { assert } from "../../core/base/errors.ts";
 import type { BufferPool } from "../../core/base/memory/buffer-pool.ts";
 import { CHUNKS_IN_FLIGHT, DOWNLOAD_PIECE_BYTES, KIB, MIB, TRANSFER_BUFFER_BYTES_MAX } from "../../core/limits.ts";
-import type { Clock, PinnedBytes, Timers } from "../../core/ports.ts";
+import type { Clock, Timers, ZeroCopyBytes } from "../../core/ports.ts";
 import { BLOCK_BYTES_MAX, RANGE_BYTES_MAX } from "../../core/wire/blocks.ts";
 import type { PlacedChunk } from "../../core/wire/extents.ts";
 import { type DownloadKind, type DownloadMemory, SLOW_READER_MS } from "./download-memory.ts";
@@ -28,13 +28,13 @@ const FIRST_WINDOW_BYTES = 256 * KIB;
 const LARGE_PIECE_BYTES = MIB;
 
 /** A span that is not worth reading ahead. It holds no resources, so it need not be used. Both methods verify the bytes. */
-export interface DeferredSpan<Pinned> {
+export interface DeferredSpan<Pages> {
   /** Undefined: the span has to be read. */
-  pin(): Pinned | undefined;
+  zeroCopy(): Pages | undefined;
   read(): Promise<Uint8Array>;
 }
 
-export interface DownloadWindowParts<Pinned> {
+export interface DownloadWindowParts<Pages> {
   readonly memory: DownloadMemory;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -50,28 +50,28 @@ export interface DownloadWindowParts<Pinned> {
   /** The most bytes of a chunk that one span may have from `start` on. */
   spanBytesMax(chunk: PlacedChunk, start: number): number;
   /** Fetches and verifies bytes start … end of a chunk. */
-  fetch(chunk: PlacedChunk, start: number, end: number, signal: AbortSignal): Promise<Uint8Array | DeferredSpan<Pinned>>;
+  fetch(chunk: PlacedChunk, start: number, end: number, signal: AbortSignal): Promise<Uint8Array | DeferredSpan<Pages>>;
 }
 
-interface Span<Pinned = unknown> {
+interface Span<Pages = unknown> {
   readonly sizeBytes: number;
   readonly fetched: Promise<void>;
   /** Set from the end of the fetch until the span is released. */
   bytes?: Uint8Array | undefined;
   /** Set instead of `bytes`, until the reader reaches the span. */
-  deferred?: DeferredSpan<Pinned> | undefined;
+  deferred?: DeferredSpan<Pages> | undefined;
   /** Set instead of `bytes`, while the reader takes the span from the page cache. */
-  pinned?: Pinned | undefined;
+  pages?: Pages | undefined;
   /** What the span has taken of the shared memory. */
   takenBytes: number;
 }
 
-export class DownloadWindow<Pinned extends PinnedBytes> {
-  readonly #parts: DownloadWindowParts<Pinned>;
+export class DownloadWindow<Pages extends ZeroCopyBytes> {
+  readonly #parts: DownloadWindowParts<Pages>;
   /** The chunks between #sentTo and #plannedTo. */
   #chunks: PlacedChunk[] = [];
   /** The spans that can be dropped, in order. */
-  readonly #spans: Span<Pinned>[] = [];
+  readonly #spans: Span<Pages>[] = [];
   #abort = new AbortController();
   #windowBytes: number;
   readonly #isSmall: boolean;
@@ -82,7 +82,7 @@ export class DownloadWindow<Pinned extends PinnedBytes> {
   #sentTo: number;
   #plannedTo: number;
 
-  constructor(parts: DownloadWindowParts<Pinned>) {
+  constructor(parts: DownloadWindowParts<Pages>) {
     this.#parts = parts;
     this.#fastFrom = parts.start;
     this.#sentTo = parts.start;
@@ -93,7 +93,7 @@ export class DownloadWindow<Pinned extends PinnedBytes> {
   }
 
   /** The wanted bytes, in order. @throws what `fetch` throws */
-  async *pieces(): AsyncGenerator<Uint8Array | Pinned, undefined> {
+  async *pieces(): AsyncGenerator<Uint8Array | Pages, undefined> {
     const { memory, clock, end } = this.#parts;
     try {
       while (this.#sentTo <= end) {
@@ -101,7 +101,7 @@ export class DownloadWindow<Pinned extends PinnedBytes> {
         const windowBytes = this.#windowBytes;
         const beganMs = clock.monotonicMs();
         memory.beginWait(this);
-        yield* span.pinned === undefined ? this.#fromMemory(span) : this.#fromPageCache(span, span.pinned);
+        yield* span.pages === undefined ? this.#fromMemory(span) : this.#fromPageCache(span, span.pages);
         memory.endWait(this);
         if (windowBytes === this.#windowBytes) this.#adapt(clock.monotonicMs() - beganMs);
       }
@@ -112,7 +112,7 @@ export class DownloadWindow<Pinned extends PinnedBytes> {
   }
 
   reclaim(): void {
-    this.#unpin();
+    this.#copyPages();
     this.#shrink();
     this.#dropSpans();
   }
@@ -141,7 +141,7 @@ export class DownloadWindow<Pinned extends PinnedBytes> {
   }
 
   /** Fills the window, and waits for its first span. */
-  async #nextSpan(): Promise<Span<Pinned>> {
+  async #nextSpan(): Promise<Span<Pages>> {
     const { memory, end } = this.#parts;
     const endTurn = memory.isContended && this.#spans.length === 0 ? await memory.turn(this.#kind) : undefined;
     try {
@@ -151,8 +151,8 @@ export class DownloadWindow<Pinned extends PinnedBytes> {
       await span.fetched;
       const { deferred } = span;
       if (deferred === undefined) return span;
-      span.pinned = deferred.pin();
-      if (span.pinned === undefined) span.bytes = await deferred.read();
+      span.pages = deferred.zeroCopy();
+      if (span.pages === undefined) span.bytes = await deferred.read();
       span.deferred = undefined;
       return span;
     } finally {
@@ -160,27 +160,27 @@ export class DownloadWindow<Pinned extends PinnedBytes> {
     }
   }
 
-  /** Few bytes can be pinned at a time, so a slow reader gets the rest of the span from memory, in its next turn. */
-  async *#fromPageCache(span: Span, pinned: Pinned): AsyncGenerator<Pinned, undefined> {
-    const cancel = this.#parts.timers.after(SLOW_READER_MS, () => this.#unpin());
+  /** Few pages can be held at a time, so a slow reader gets the rest of the span from memory, in its next turn. */
+  async *#fromPageCache(span: Span, pages: Pages): AsyncGenerator<Pages, undefined> {
+    const cancel = this.#parts.timers.after(SLOW_READER_MS, () => this.#copyPages());
     try {
-      yield pinned;
-      this.#unpin();
+      yield pages;
+      this.#copyPages();
     } finally {
       cancel();
-      pinned.release();
-      span.pinned = undefined;
+      pages.release();
+      span.pages = undefined;
     }
   }
 
-  /** If the first span is pinned, copies what the reader has not taken of it into the memory that the span has reserved. */
-  #unpin(): void {
+  /** If the first span holds pages, copies what the reader has not taken of it into the memory that the span has reserved. */
+  #copyPages(): void {
     const [span] = this.#spans;
-    if (span?.pinned === undefined) return;
-    const { pinned } = span;
-    span.pinned = undefined;
-    this.#sentTo += span.sizeBytes - pinned.leftBytes;
-    if (pinned.leftBytes > 0) span.bytes = pinned.copyTo(this.#parts.memory.buffers.take(span.sizeBytes));
+    if (span?.pages === undefined) return;
+    const { pages } = span;
+    span.pages = undefined;
+    this.#sentTo += span.sizeBytes - pages.leftBytes;
+    if (pages.leftBytes > 0) span.bytes = pages.copyTo(this.#parts.memory.buffers.take(span.sizeBytes));
     else {
       this.#spans.shift();
       this.#giveMemory(span);
@@ -287,7 +287,7 @@ export class DownloadWindow<Pinned extends PinnedBytes> {
       else span.deferred = result;
     });
     fetched.catch(() => {}); // the error of a prefetch is thrown when the reader reaches its span
-    const span: Span<Pinned> = { sizeBytes, fetched, takenBytes };
+    const span: Span<Pages> = { sizeBytes, fetched, takenBytes };
     this.#spans.push(span);
     this.#plannedTo += sizeBytes;
   }

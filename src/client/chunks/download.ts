@@ -15,7 +15,7 @@ import { type BufferPool, copyOf } from "../../core/base/memory/buffer-pool.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import type { OnCached } from "../../core/erasure/read-stripe.ts";
 import { RETRY_BASE_MS, RETRY_MAX_MS, TRANSFER_BUFFER_BYTES_MAX, UNAVAILABLE_TIMEOUT_MS } from "../../core/limits.ts";
-import type { CachedChunk, CacheUse, PinChunk, PinnedBytes } from "../../core/ports.ts";
+import type { CachedChunk, CacheUse, ZeroCopyBytes, ZeroCopySource } from "../../core/ports.ts";
 import { EventQueue } from "../../core/routing/event-queue.ts";
 import { chunksFrom, type NamedChunk } from "../../core/wire/extents.ts";
 import type { Version } from "../../core/wire/generated/messages.ts";
@@ -56,12 +56,12 @@ interface ChunkToGet extends ChunkRange, ChunkRead {
   readonly what: string;
 }
 
-export interface DownloadOptions<Pinned extends PinnedBytes = never> {
+export interface DownloadOptions<Pages extends ZeroCopyBytes = never> {
   readonly range?: ByteRange;
   /** Reuse memory: a yielded piece is overwritten once the next one is requested, also if there is none. */
   readonly passing?: boolean;
-  /** With `passing`: chunks in the page cache are yielded as pinned bytes, of which the reader takes all that are left. */
-  readonly pin?: PinChunk<Pinned> | undefined;
+  /** With `passing`: chunks in the page cache are yielded as zero-copy bytes, of which the reader takes all that are left. */
+  readonly zeroCopy?: ZeroCopySource<Pages> | undefined;
 }
 
 /**
@@ -70,19 +70,19 @@ export interface DownloadOptions<Pinned extends PinnedBytes = never> {
  * @throws QdfsError CORRUPT: no replica has a valid copy; QUORUM_UNAVAILABLE: a replica or the newest map is out of reach;
  * ACCESS_DENIED
  */
-export async function* download<Pinned extends PinnedBytes = never>(
+export async function* download<Pages extends ZeroCopyBytes = never>(
   ports: DownloadPorts,
   path: Path,
   version: Version,
-  { range, passing = false, pin }: DownloadOptions<Pinned>,
-): AsyncGenerator<Uint8Array | Pinned, undefined> {
+  { range, passing = false, zeroCopy }: DownloadOptions<Pages>,
+): AsyncGenerator<Uint8Array | Pages, undefined> {
   assert(version.extents.length > 0, "what is downloaded is in chunks");
   const start = range?.start ?? 0;
   const end = range?.end ?? version.sizeBytes - 1;
   const { downloads: memory, wholeChunks } = ports.limits;
   const buffers = passing ? memory.buffers : undefined;
   const isDirect = buffers !== undefined && ports.chunkCache === undefined;
-  const window: DownloadWindow<Pinned> = new DownloadWindow({
+  const window: DownloadWindow<Pages> = new DownloadWindow({
     memory,
     buffers,
     start,
@@ -96,7 +96,7 @@ export async function* download<Pinned extends PinnedBytes = never>(
       const what = `chunk ${chunk.index} of ${path}`;
       const wanted = { ...chunk, start, end, isIsolated: true, owner: path, what, download: window };
       const mayDefer = isDirect && chunk.sizeBytes <= TRANSFER_BUFFER_BYTES_MAX;
-      return mayDefer ? getOrDefer(ports, wanted, signal, buffers, pin) : getChunk(ports, wanted, signal, buffers);
+      return mayDefer ? getOrDefer(ports, wanted, signal, buffers, zeroCopy) : getChunk(ports, wanted, signal, buffers);
     },
   });
   try {
@@ -119,13 +119,13 @@ export function readChunk(ports: DownloadPorts, path: Path, chunk: NamedChunk, r
  * Like `getChunk`, but a chunk in this machine's page cache is read only when the reader reaches it. It is then read, verified
  * and sent while it is in the CPU's cache, which takes a third less CPU time than reading ahead.
  */
-async function getOrDefer<Pinned>(
+async function getOrDefer<Pages>(
   ports: DownloadPorts,
   wanted: ChunkToGet,
   signal: AbortSignal,
   buffers: BufferPool,
-  pin: PinChunk<Pinned> | undefined,
-): Promise<Uint8Array | DeferredSpan<Pinned>> {
+  zeroCopy: ZeroCopySource<Pages> | undefined,
+): Promise<Uint8Array | DeferredSpan<Pages>> {
   let found: readonly [cached: CachedChunk, start: number] | undefined;
   const onCachedSections = (cached: CachedChunk, start: number): void => {
     found = [cached, start];
@@ -152,7 +152,7 @@ async function getOrDefer<Pinned>(
     buffers.give(bytes);
     return await getChunk(ports, wanted, signal, buffers); // it also reports a damaged copy
   };
-  return { read, pin: () => pin?.(cached, start, end) };
+  return { read, zeroCopy: () => zeroCopy?.(cached, start, end) };
 }
 
 /** The wanted part of a chunk, through the cache if there is one. */

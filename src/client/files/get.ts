@@ -3,7 +3,7 @@ import type { DetailsOf } from "../../core/base/error-details.ts";
 import { codeOf, hasCode, QdfsError } from "../../core/base/errors.ts";
 import { nodeName, type Path } from "../../core/base/ids.ts";
 import { RACE_ATTEMPTS_MAX } from "../../core/limits.ts";
-import type { PinChunk, PinnedBytes } from "../../core/ports.ts";
+import type { ZeroCopyBytes, ZeroCopySource } from "../../core/ports.ts";
 import { archivedCount, fromArchive } from "../../core/register/archived.ts";
 import { isInline } from "../../core/register/head.ts";
 import { isSealed, refuseSealed } from "../../core/register/sealed.ts";
@@ -28,8 +28,8 @@ export interface FoundFile extends GetResult {
    * @throws QdfsError BAD_USAGE: the range is outside the content
    */
   withRange(range: ByteRange): FoundFile;
-  /** Like `passingBody`, but the chunks in this machine's page cache come as pinned bytes, if `pin` can provide them. */
-  pinnedBody(pin: PinChunk | undefined): AsyncIterable<Uint8Array | PinnedBytes>;
+  /** Like `passingBody`, but the chunks in this machine's page cache come as zero-copy bytes, if `zeroCopy` provides them. */
+  zeroCopyBody(zeroCopy: ZeroCopySource | undefined): AsyncIterable<Uint8Array | ZeroCopyBytes>;
   /**
    * Lets go of the inline bytes, also for the other ranges of this version. Each body that is read afterwards fetches them again,
    * and fails with NOT_FOUND or CONFLICT if the version is no longer kept.
@@ -60,21 +60,21 @@ export async function get(ports: GetPorts, path: Path, options: ObjectGetOptions
     const views = { withRange: (other: ByteRange) => open(other, isAsStored), asStored: () => open(wanted, true) };
     if (isSealed(version) && !isAsStored) {
       const body = sealedBody(path, version);
-      return { ...fields, body, passingBody: body, pinnedBody: () => body, ...views };
+      return { ...fields, body, passingBody: body, zeroCopyBody: () => body, ...views };
     }
     if (!isInline(version)) {
-      const body = <Pinned extends PinnedBytes>(passing: boolean, pin?: PinChunk<Pinned>) =>
-        chunked(ports, register, version, { range, passing, pin, isWanted: Boolean(options.version) });
+      const body = <Pages extends ZeroCopyBytes>(passing: boolean, zeroCopy?: ZeroCopySource<Pages>) =>
+        chunked(ports, register, version, { range, passing, zeroCopy, isWanted: Boolean(options.version) });
       return {
         ...fields,
         body: body<never>(false),
         passingBody: body<never>(true),
-        pinnedBody: (pin) => body(true, pin),
+        zeroCopyBody: (zeroCopy) => body(true, zeroCopy),
         ...views,
       };
     }
     const body = inlineBody(async () => held ?? (await fetchInline(ports, path, version)), range);
-    return { ...fields, body, passingBody: body, pinnedBody: () => body, ...views };
+    return { ...fields, body, passingBody: body, zeroCopyBody: () => body, ...views };
   };
   return open(options.range, false);
 }
@@ -153,12 +153,12 @@ async function findIn(ports: GetPorts, path: Path, options: ObjectGetOptions) {
 }
 
 /** Downloads a chunked version. `isWanted` means that the caller asked for this version number, not for the current one. */
-export async function* chunked<Pinned extends PinnedBytes = never>(
+export async function* chunked<Pages extends ZeroCopyBytes = never>(
   ports: GetPorts,
   path: Path,
   version: Version,
-  { isWanted, ...options }: DownloadOptions<Pinned> & { readonly isWanted: boolean },
-): AsyncGenerator<Uint8Array | Pinned, undefined> {
+  { isWanted, ...options }: DownloadOptions<Pages> & { readonly isWanted: boolean },
+): AsyncGenerator<Uint8Array | Pages, undefined> {
   try {
     yield* download(ports, path, version, options);
   } catch (error) {

@@ -1,6 +1,6 @@
 /** Connects the front end of the service Files to the cluster of the server in which it runs. */
 
-import { residentReader } from "../../adapters/storage/files/resident-read.ts";
+import { residentReader } from "../../adapters/same-machine/page-cache-read.ts";
 import { diskSpills, temporaryDirectories } from "../../adapters/storage/files/spill-file.ts";
 import type { OpenFiles } from "../../adapters/transport/grpc/files.ts";
 import { connect } from "../../client/connect.ts";

@@ -1,8 +1,8 @@
 /** Passes one HTTP request to the gateway, and sends its answer. */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { BodySender, type ZeroCopyResponses } from "../../adapters/same-machine/zero-copy-send.ts";
 import { traffic } from "../../adapters/telemetry/traffic.ts";
-import { BodySender, type PinningResponses } from "../../adapters/transport/send-pinned.ts";
 import { freeBytes } from "../../core/base/memory/free-bytes.ts";
 import { S3_SILENT_MS } from "../../core/limits.ts";
 import type { Runtime, Timers } from "../../core/ports.ts";
@@ -32,7 +32,7 @@ interface RequestEvents {
 export async function respond(
   gateway: Gateway,
   meter: RequestMeter,
-  pinning: PinningResponses,
+  zeroCopyResponses: ZeroCopyResponses,
   { timers, clock, tracer }: Runtime,
   request: IncomingMessage,
   response: ServerResponse,
@@ -53,11 +53,11 @@ export async function respond(
   const source = body();
   const memory = requestMemory().reserve(timers, socket);
   response.once("close", memory.release);
-  const pin = pinning.pinFor(response);
-  const beforeEnd = (): Promise<void> => pinning.beforeEnd(response, timers);
+  const zeroCopy = zeroCopyResponses.sourceFor(response);
+  const beforeEnd = (): Promise<void> => zeroCopyResponses.beforeEnd(response, timers);
   const startMs = clock.monotonicMs();
   const answer = await traceRequest(tracer, method, traceparent?.toString(), () =>
-    gateway.answer({ method, target: url, rawHeaders, body: source, memory, record, onAccepted, pin, ...peer }),
+    gateway.answer({ method, target: url, rawHeaders, body: source, memory, record, onAccepted, zeroCopy, ...peer }),
   );
   if (answer.status < 400) onAccepted();
   onChecked();
@@ -181,7 +181,7 @@ async function send(
       if (response.destroyed) return;
       socket.setWriting(true);
       // The piece's memory is reused as soon as the loop continues, so it must be copied or sent first.
-      if (!(piece instanceof Uint8Array)) await sender.sendPinned(piece);
+      if (!(piece instanceof Uint8Array)) await sender.sendPages(piece);
       else if (piece.length === sizeBytes && sizeBytes <= SMALL_BODY_BYTES) {
         count(piece.length);
         response.end(Buffer.from(piece));

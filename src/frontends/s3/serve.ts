@@ -5,11 +5,12 @@
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { createServer as createSecureServer, type Server as SecureServer } from "node:https";
-import { localChunkFiles } from "../../adapters/storage/datanode/local-chunk-files.ts";
+import { localChunkFiles } from "../../adapters/same-machine/own-files.ts";
+import { residentReader } from "../../adapters/same-machine/page-cache-read.ts";
+import { zeroCopySource } from "../../adapters/same-machine/zero-copy-pipes.ts";
+import { ZeroCopyResponses } from "../../adapters/same-machine/zero-copy-send.ts";
 import { type AccessLogOptions, openAccessLog } from "../../adapters/storage/files/access-log-file.ts";
 import { systemCode } from "../../adapters/storage/files/file-failure.ts";
-import { chunkPinner } from "../../adapters/storage/files/pinned-read.ts";
-import { residentReader } from "../../adapters/storage/files/resident-read.ts";
 import { SealingKey } from "../../adapters/storage/files/sealing-key.ts";
 import { diskSpills, temporaryDirectories } from "../../adapters/storage/files/spill-file.ts";
 import { volumeOf } from "../../adapters/storage/files/volume.ts";
@@ -22,7 +23,6 @@ import {
   watchCertificate,
 } from "../../adapters/transport/certificate-files.ts";
 import { ConnectionGuard } from "../../adapters/transport/connection-guard.ts";
-import { PinningResponses } from "../../adapters/transport/send-pinned.ts";
 import type { Client } from "../../client/client.ts";
 import { CacheGroup } from "../../client/cluster/cache-group.ts";
 import { connect } from "../../client/connect.ts";
@@ -261,8 +261,8 @@ class S3Listener {
   readonly #options: S3Options;
   readonly #parts: AssembledGateway;
   readonly #meter = new RequestMeter();
-  readonly #pinning = new PinningResponses(() =>
-    this.#options.noZeroCopy ? undefined : chunkPinner(this.#options.siblings?.count),
+  readonly #zeroCopyResponses = new ZeroCopyResponses(() =>
+    this.#options.noZeroCopy ? undefined : zeroCopySource(this.#options.siblings?.count),
   );
   readonly #responses = new OpenResponses();
   #reporter: PortReporter | undefined;
@@ -369,7 +369,7 @@ class S3Listener {
     const onAccepted = (): void => guard.proved(remoteAddress, remotePort);
     const onChecked = guard.spare(remoteAddress, remotePort);
     const events = { begin, onAccepted, onChecked };
-    respond(gateway, this.#meter, this.#pinning, runtime, request, response, events).catch((error: unknown) => {
+    respond(gateway, this.#meter, this.#zeroCopyResponses, runtime, request, response, events).catch((error: unknown) => {
       onChecked();
       // When a client disconnects, a write may fail before the response is marked as destroyed.
       const hasLeft = response.destroyed || ["ERR_STREAM_DESTROYED", "ECONNRESET", "EPIPE"].includes(systemCode(error));

@@ -1,14 +1,15 @@
 /** Describes the machine and measures the servers' resource usage. Some figures are only available on Linux. */
+
 import { closeSync, existsSync, fdatasyncSync, openSync, readdirSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { availableParallelism, cpus, machine, totalmem } from "node:os";
 import { join } from "node:path";
 import { loadLibc } from "../../adapters/runtime/libc.ts";
+import { POSIX_FADV_DONTNEED } from "../../adapters/runtime/linux.ts";
 import { systemCodeOf } from "../../host/local/local-failure.ts";
 import { runCommand } from "../run-command.ts";
 import { median } from "./figures.ts";
 
 const FLUSHES = 200;
-const POSIX_FADV_DONTNEED = 4;
 
 export interface Machine {
   readonly cores: number;

@@ -107,6 +107,6 @@ export const PERMITTED_SKIPS: readonly PermittedSkip[] = [
   { file: "test/adapters/transport/secure.test.ts", name: "only listens on the address for others", needs: "a network address" },
   { file: "test/adapters/storage/prefetch.test.ts", name: "RWF_NOWAIT", needs: NOWAIT },
   { file: "test/adapters/storage/prefetch.test.ts", name: "before its range is loaded", needs: NOWAIT },
-  { file: "test/adapters/transport/http/cached-chunks.test.ts", name: "RWF_NOWAIT", needs: NOWAIT },
-  { file: "test/adapters/transport/http/local-chunks.test.ts", name: "RWF_NOWAIT", needs: NOWAIT },
+  { file: "test/adapters/same-machine/page-cache.test.ts", name: "RWF_NOWAIT", needs: NOWAIT },
+  { file: "test/adapters/same-machine/own-files.test.ts", name: "RWF_NOWAIT", needs: NOWAIT },
 ];

@@ -7,8 +7,8 @@ import { CachedReader } from "../../../src/adapters/storage/files/cached-read.ts
 import { loadInHugePages } from "../../../src/adapters/storage/files/huge-pages.ts";
 import { MIB } from "../../../src/core/limits.ts";
 import { evictFromCache } from "../../../src/tools/bench/machine.ts";
-import { CAN_PIN, cachedChunk } from "../../support/pinning.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
+import { cachedChunk, HAS_ZERO_COPY } from "../../support/zero-copy.ts";
 
 const temporary = temporaryDirs();
 const BYTES = randomBytes(6 * MIB);
@@ -23,7 +23,7 @@ function evicted() {
   return path;
 }
 
-describe.if(CAN_PIN)("on Linux", () => {
+describe.if(HAS_ZERO_COPY)("on Linux", () => {
   test("a file that counts as loaded is in the page cache, and leaves no mapping and no descriptor", async () => {
     const [path, target] = [evicted(), new Uint8Array(BYTES.length)];
     const descriptors = readdirSync("/proc/self/fd").length;

@@ -5,16 +5,16 @@ import { closeSync, mkdirSync, openSync, readdirSync, readFileSync } from "node:
 import { get } from "node:http";
 import { connect } from "node:net";
 import { dirname, join } from "node:path";
+import { PIPES_MAX } from "../../../src/adapters/same-machine/zero-copy-pipes.ts";
 import { loadIsResident } from "../../../src/adapters/storage/files/cached-read.ts";
-import { PIPES_MAX } from "../../../src/adapters/storage/files/pinned-read.ts";
 import { CHUNK_BYTES_DEFAULT, MIB } from "../../../src/core/limits.ts";
 import { evictFromCache } from "../../../src/tools/bench/machine.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { builtBinary, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { CAN_PIN, flipBit, openCount } from "../../support/pinning.ts";
 import { launch } from "../../support/qdfs-server.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
+import { flipBit, HAS_ZERO_COPY, openCount } from "../../support/zero-copy.ts";
 
 const BYTES = randomBytes(3 * CHUNK_BYTES_DEFAULT);
 const OBJECT = "/photos/a";
@@ -74,7 +74,7 @@ async function started(disks: number, flags: readonly string[] = []) {
   };
 }
 
-describe.if(CAN_PIN)("on Linux", () => {
+describe.if(HAS_ZERO_COPY)("on Linux", () => {
   test.each(["download", "range"])("a %s is counted, and ends before a flipped bit in the page cache", async (kind) => {
     const range = kind === "range" ? RANGE : undefined;
     using logs = scratch();

@@ -4,7 +4,7 @@
  *
  * A chunk is hashed while it is written to `chunks/incoming/`, and then renamed. When `write` resolves, file and directory are
  * durable. So a chunk with a row in the index always has a complete file. The next start removes what a crash leaves in
- * `incoming`. A gateway on the same machine may write the file itself, into the staging directory (local-chunk-files.ts).
+ * `incoming`. A gateway on the same machine may write the file itself, into the staging directory (own-files.ts).
  *
  * A bad copy moves to `quarantine/<id>` (or `<id>.1`, `<id>.2`, …) for people to look at. For a missing copy, an empty file is
  * created there. So the names in `quarantine` that have no file in `chunks` show after a restart which copies must be replaced.
@@ -458,7 +458,7 @@ async function receive(
     }
     if (sealing === undefined) await file.append(piece);
     else await appendSealed(file, sealing, piece);
-    // The piece may be a client's memory (received-memory.ts). Hashing it last notices a change during the write.
+    // The piece may be a client's memory (shared-memory-body.ts). Hashing it last notices a change during the write.
     await hash.update(piece);
   }
   const found = hash.digest();

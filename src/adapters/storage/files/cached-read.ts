@@ -2,12 +2,12 @@
  * Reads from the page cache in the calling thread, and gives up instead of waiting for the disk (Linux's RWF_NOWAIT). Compared
  * with the thread pool, that saves four thread switches, and leaves the bytes in the cache of the CPU core that uses them next.
  */
+
 import { closeSync, constants, openSync } from "node:fs";
 import { loadLibc, tryLoadLibc } from "../../runtime/libc.ts";
+import { MAP_FAILED, MAP_SHARED, PROT_NONE, RWF_NOWAIT } from "../../runtime/linux.ts";
 import { systemCode } from "./file-failure.ts";
 
-const RWF_NOWAIT = 8;
-const [PROT_NONE, MAP_SHARED, MAP_FAILED] = [0, 1, -1n];
 /** A read at this offset needs no page, so it fails only if the kernel or the file system does not support RWF_NOWAIT. */
 const BEYOND_ANY_FILE = 2 ** 40;
 

@@ -2,16 +2,17 @@
  * Reads a file past the page cache (O_DIRECT), if the file system and the alignment of the memory allow it. For a file that
  * is read only once, filling the cache would cost several times as much CPU time as the read, and evict pages that are needed.
  */
+
 import { closeSync, constants, fstatSync, open, openSync, read } from "node:fs";
 import { promisify } from "node:util";
 import type { AllocateBytes } from "../../../core/base/memory/buffer-pool.ts";
 import { type LibcCalls, tryLoadLibc } from "../../runtime/libc.ts";
+import { POSIX_FADV_RANDOM } from "../../runtime/linux.ts";
 import { systemCode } from "./file-failure.ts";
 import { DIRECT_BYTES_MIN, wholeBlocks } from "./new-file.ts";
 
 const openInPool = promisify(open);
 const readInPool = promisify(read);
-const POSIX_FADV_RANDOM = 1;
 let libc: LibcCalls<"posix_fadvise"> | undefined;
 
 /** Returns the file's bytes in memory from `allocate`. @throws what `open` and `read` throw: ENOENT, EIO … */

@@ -1,17 +1,18 @@
 /**
  * Loads a file into the page cache in huge pages. A read loads pages of 4 KiB, and mapping these for their verification costs as
- * much as copying them (pinned-read.ts). Linux uses huge pages only if the file is loaded through a mapping that asks for them.
+ * much as copying them (zero-copy-pipes.ts). Linux uses huge pages only for a file that is loaded by a mapping that wants them.
  */
+
 import { closeSync, constants, fstatSync, open, writev } from "node:fs";
 import { promisify } from "node:util";
 import { KIB, MIB } from "../../../core/limits.ts";
 import { type LibcCalls, tryLoadLibc } from "../../runtime/libc.ts";
+import { MADV_HUGEPAGE, MAP_SHARED, MFD_CLOEXEC, PROT_READ } from "../../runtime/linux.ts";
 import { loadIsResident } from "./cached-read.ts";
 import { systemCode } from "./file-failure.ts";
 
 export const HUGE_PAGE_BYTES: number = 2 * MIB;
 const FILE_BYTES_MIN = 256 * KIB;
-const [PROT_READ, MAP_SHARED, MADV_HUGEPAGE, MFD_CLOEXEC] = [1, 1, 14, 1];
 const CALLS = ["madvise", "memfd_create", "mmap", "munmap"] as const;
 type Libc = LibcCalls<(typeof CALLS)[number]>;
 

@@ -1,16 +1,14 @@
 /** Reports when any process on this machine opens or closes a file. This uses Linux's inotify, with one instance per process. */
+
 import { constants } from "node:fs";
 import { dirname } from "node:path";
 import { tryLoadLibc } from "../../runtime/libc.ts";
+import { IN_CLOEXEC, IN_CLOSE, IN_OPEN, IN_Q_OVERFLOW } from "../../runtime/linux.ts";
 
 /** "overflow" means that the kernel has dropped events. */
 export type OpenEvent = "open" | "close" | "overflow";
 type Listener = (event: OpenEvent) => void;
 
-const IN_CLOSE = 0x18;
-const IN_OPEN = 0x20;
-const IN_Q_OVERFLOW = 0x4000;
-const IN_CLOEXEC = 0x80000;
 /** An event has four 32-bit fields: the watch, the mask, a cookie, and the length of the name that follows. */
 const EVENT_BYTES = 16;
 

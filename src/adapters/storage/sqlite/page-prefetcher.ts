@@ -6,11 +6,13 @@
  * Finding out whether pages are cached costs more than a cached look-up. So the prefetcher is active only for a minute after slow
  * look-ups have taken more than half of the thread's time.
  */
+
 import { read, readSync } from "node:fs";
 import { promisify } from "node:util";
 import { messageOf } from "../../../core/base/errors.ts";
 import type { Log } from "../../../core/ports.ts";
 import { loadLibc } from "../../runtime/libc.ts";
+import { POSIX_FADV_RANDOM } from "../../runtime/linux.ts";
 import { loadIsResident } from "../files/cached-read.ts";
 import type { Walk } from "./btree-walk.ts";
 
@@ -29,7 +31,6 @@ const WINDOW_BYTES = 384 * 1024;
 const WINDOW_BEFORE_BYTES = 48 * 1024;
 /** If this many pages in a row are not cached right after they were read, the file system has a cache of its own. */
 const USELESS_LOADS_MAX = 8;
-const POSIX_FADV_RANDOM = 1;
 
 const readInPool = promisify(read);
 

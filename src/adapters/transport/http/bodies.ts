@@ -5,7 +5,7 @@ import { limitToBudget } from "../../../core/base/memory/memory-budget.ts";
 import { MIB } from "../../../core/limits.ts";
 import type { Caller } from "../../../core/ports.ts";
 import { OpenLimit } from "../open-limit.ts";
-import { sharedBodyOf } from "./received-memory.ts";
+import { sharedBodyOf } from "./shared-memory-body.ts";
 
 /** Chunk bodies that a DataNode receives in one piece at a time. Beyond this limit they arrive in small pieces. */
 export const BODIES_WHOLE_BYTES_MAX = 64 * MIB;

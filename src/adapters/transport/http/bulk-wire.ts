@@ -2,7 +2,7 @@
 
 import { QdfsError } from "../../../core/base/errors.ts";
 import type { ChunkId } from "../../../core/base/ids.ts";
-import { KIB } from "../../../core/limits.ts";
+import { KIB, MIB } from "../../../core/limits.ts";
 import type { Receipt, StagedChunk } from "../../../core/ports.ts";
 import { type Codec, codecOf } from "../../../core/wire/codec.ts";
 import type { Stripe } from "../../../core/wire/generated/messages.ts";
@@ -19,8 +19,10 @@ export const ACCEPT_STRIPE_HEADER = "x-qdfs-accept-stripe";
 /** The HTTP status (Multiple Choices) of a reply that carries a chunk's shard locations instead of its bytes. */
 export const STRIPE_STATUS = 300;
 export const stripeCodec: Codec<Stripe> = codecOf("Stripe");
-/** Replaces the body of a PUT: the name, size and checksum of a file in the DataNode's staging directory (local-chunks.ts). */
+/** Replaces the body of a PUT: the name, size and checksum of a file in the DataNode's staging directory (own-files-route.ts). */
 export const STAGED_HEADER = "x-qdfs-staged";
+/** Replaces the body of a PUT: `PID DESCRIPTOR SECRET SIZE`, and `START` unless the body begins with the memory file. */
+export const SHARED_HEADER = "x-qdfs-shared";
 /** Present if the client can read the DataNode's files. The DataNode may then answer with FILE_STATUS and the chunk's size. */
 export const ACCEPT_FILE_HEADER = "x-qdfs-accept-file";
 /** Present if the client can read the DataNode's page cache. The answer may then be FILE_STATUS with `SIZE START PATH`. */
@@ -29,6 +31,13 @@ export const ACCEPT_CACHED_HEADER = "x-qdfs-accept-cached";
 export const FILE_STATUS = 303;
 /** Smaller chunks always go through the socket, because opening their file would cost more than the copy. */
 export const LOCAL_BYTES_MIN = 256 * KIB;
+/** Larger bodies are not passed through shared memory, because handling one at once would block the event loop for too long. */
+export const SHARED_BODY_BYTES_MAX = 16 * MIB;
+
+/** The name of the memory file that a request with SHARED_HEADER may use. */
+export function memoryFileName(secret: string): string {
+  return `qdfs-${secret}`;
+}
 
 /** Parses the value of STAGED_HEADER. @throws QdfsError BAD_REQUEST */
 export function parseStaged(header: string): StagedChunk {

@@ -2,21 +2,33 @@
  * Asks Linux which user has opened a TCP socket of this machine (sock_diag(7)). The kernel finds the socket in its hash table
  * and answers within the request's system call, so a question takes microseconds and never waits.
  */
+
 import { readFileSync } from "node:fs";
 import { isIPv4 } from "node:net";
 import { withoutMapping } from "../../../core/base/units.ts";
 import { type LibcCalls, tryLoadLibc } from "../../runtime/libc.ts";
+import {
+  AF_INET,
+  AF_INET6,
+  AF_NETLINK,
+  IPPROTO_TCP,
+  NETLINK_SOCK_DIAG,
+  NLM_F_REQUEST,
+  SOCK_CLOEXEC,
+  SOCK_DGRAM,
+  SOCK_DIAG_BY_FAMILY,
+  SOCK_NONBLOCK,
+  TCP_ESTABLISHED,
+  TCP_LISTEN,
+} from "../../runtime/linux.ts";
 
 export interface Endpoint {
   readonly address: string;
   readonly port: number;
 }
 
-const [AF_INET, AF_INET6, AF_NETLINK, NETLINK_SOCK_DIAG] = [2, 10, 16, 4];
-/** SOCK_DGRAM, SOCK_NONBLOCK and SOCK_CLOEXEC. */
-const SOCKET_TYPE = 0x2 | 0x800 | 0x80000;
-const [SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST, IPPROTO_TCP, LOOPBACK_INTERFACE] = [20, 1, 6, 1];
-const [TCP_ESTABLISHED, TCP_LISTEN] = [1, 10];
+const LOOPBACK_INTERFACE = 1;
+const SOCKET_TYPE = SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC;
 /** Positions in a `nlmsghdr`, in the `inet_diag_req_v2` that follows it in a request, and in the `inet_diag_msg` of a reply. */
 const HEADER = { length: 0, type: 4, flags: 6, sequence: 8 } as const;
 const REQUEST = { family: 16, protocol: 17, port: 24, peerPort: 26, address: 28, peer: 44, interface: 60, cookie: 64 } as const;

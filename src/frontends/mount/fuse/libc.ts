@@ -1,7 +1,25 @@
 /** The system calls of a FUSE mount. Numbers and layouts are those of Linux on x64 and arm64. */
+
 import { ptr, read } from "bun:ffi";
 import { constants } from "node:os";
 import { type LibcCalls, loadLibc } from "../../../adapters/runtime/libc.ts";
+import {
+  AF_UNIX,
+  F_GETFL,
+  F_SETFL,
+  MNT_DETACH,
+  MSG_CMSG_CLOEXEC,
+  MSG_DONTWAIT,
+  O_NONBLOCK,
+  POLLERR,
+  POLLIN,
+  POLLNVAL,
+  SCM_RIGHTS,
+  SOCK_CLOEXEC,
+  SOCK_STREAM,
+  SOL_SOCKET,
+  UMOUNT_NOFOLLOW,
+} from "../../../adapters/runtime/linux.ts";
 
 const CALLS = ["socketpair", "recvmsg", "mount", "umount2", "fcntl", "poll", "read", "setsid", "__errno_location"] as const;
 type Libc = LibcCalls<(typeof CALLS)[number]>;
@@ -33,7 +51,6 @@ export function mount(source: string, point: string, type: string, flags: number
 
 /** Removes a mount, even if it is in use. Returns the name of the error, if any. */
 export function unmount(point: string): string | undefined {
-  const [MNT_DETACH, UMOUNT_NOFOLLOW] = [2, 8];
   return attempt(() => libc().umount2(cString(point), MNT_DETACH | UMOUNT_NOFOLLOW));
 }
 
@@ -43,7 +60,6 @@ export function leaveSession(): void {
 }
 
 export function makeNonBlocking(descriptor: number): void {
-  const [F_GETFL, F_SETFL, O_NONBLOCK] = [3, 4, 0o4000];
   libc().fcntl(descriptor, F_SETFL, libc().fcntl(descriptor, F_GETFL, 0) | O_NONBLOCK);
 }
 
@@ -60,7 +76,6 @@ const polled = new Int32Array(4);
  * system was unmounted.
  */
 export function pollDevice(device: number, timeoutMs: number, other = -1): "ready" | "nothing" | "gone" {
-  const [POLLIN, POLLERR, POLLNVAL] = [1, 8, 32];
   polled[0] = device;
   polled[1] = POLLIN;
   polled[2] = other;
@@ -73,7 +88,6 @@ export function pollDevice(device: number, timeoutMs: number, other = -1): "read
 
 /** Two connected sockets. Undefined: this process has no descriptors left. */
 export function socketPair(): readonly [number, number] | undefined {
-  const [AF_UNIX, SOCK_STREAM, SOCK_CLOEXEC] = [1, 1, 0o2000000];
   const pair = new Int32Array(2);
   if (libc().socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) !== 0) return undefined;
   const [one = -1, other = -1] = pair;
@@ -82,7 +96,6 @@ export function socketPair(): readonly [number, number] | undefined {
 
 /** The descriptor that another process has sent over this socket, if it has. */
 export function receiveDescriptor(socket: number): number | undefined {
-  const [SOL_SOCKET, SCM_RIGHTS, MSG_DONTWAIT, MSG_CMSG_CLOEXEC] = [1, 1, 0x40, 0x40000000];
   // A single buffer holds msghdr, iovec, cmsghdr and one data byte, so that no part is garbage-collected during the call.
   const memory = Buffer.from(new ArrayBuffer(4096));
   const [IOVEC, CONTROL, CONTROL_BYTES, DATA] = [64, 96, 24, 128];

@@ -2,7 +2,7 @@
 
 import type { LockOptions } from "../../../client/objects.ts";
 import { PARTS_MAX } from "../../../core/limits.ts";
-import type { PinChunk, PinnedBytes, Random, Runtime } from "../../../core/ports.ts";
+import type { Random, Runtime, ZeroCopyBytes, ZeroCopySource } from "../../../core/ports.ts";
 import type { Authorizer } from "../../iam/authorize.ts";
 import type { Callers } from "../../iam/callers.ts";
 import type { ClusterAccess, Owners } from "../../iam/owners.ts";
@@ -71,8 +71,8 @@ export interface Call extends ClusterAccess {
   readonly sourceKey?: CustomerKey | undefined;
   readonly readNotifier?: ReadNotifier | undefined;
   readonly sources?: EventSources | undefined;
-  /** Undefined: the response cannot send pinned bytes. */
-  readonly pin?: PinChunk | undefined;
+  /** Undefined: the response cannot send zero-copy bytes. */
+  readonly zeroCopy?: ZeroCopySource | undefined;
   /** The object comes from an HTML form. */
   readonly isForm?: boolean;
   /** The body, which is verified while it is read. Can be called once. `wanted`: a checksum to compute, even if none is sent. */
@@ -88,7 +88,7 @@ export interface S3Response {
   readonly statusText?: string;
   readonly headers?: Readonly<Record<string, string>>;
   /** XML, or the bytes of an object. Each piece is valid only until the next one is requested. */
-  readonly body?: string | AsyncIterable<Uint8Array | PinnedBytes>;
+  readonly body?: string | AsyncIterable<Uint8Array | ZeroCopyBytes>;
 }
 
 export type Handler = (call: Call) => Promise<S3Response>;

@@ -57,7 +57,7 @@ export function openedVersion<Version extends Stored>(call: Call, stored: Versio
   return requireKeyOf(call, stored)?.open(stored) ?? stored;
 }
 
-/** A whole file, as it was before its encryption. Its bytes are never pinned, since those go to the socket as they are stored. */
+/** A whole file, as it was before its encryption. It never goes by zero copy, which sends bytes as they are stored. */
 export function decrypted(whole: FoundFile, key: ObjectKey | undefined, memory?: Call["memory"]): FoundFile {
   const seal = key && sealOf(whole.version);
   if (key === undefined || seal === undefined) return whole;
@@ -76,7 +76,7 @@ export function decrypted(whole: FoundFile, key: ObjectKey | undefined, memory?:
       version,
       body: key.decrypt(stored.passingBody, seal, startByte, false),
       passingBody,
-      pinnedBody: () => passingBody,
+      zeroCopyBody: () => passingBody,
       withRange: (range) => from(stored.withRange(range), range.start),
     };
   };

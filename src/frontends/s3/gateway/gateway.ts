@@ -7,7 +7,7 @@ import { parseTraceContext } from "../../../core/base/trace-context.ts";
 import { withSalvageAdvice } from "../../../core/cluster/map/salvage.ts";
 import { signingTimeMs, withClusterTime } from "../../../core/cluster/time/running-time.ts";
 import { userAuthor } from "../../../core/cluster/user-authors.ts";
-import type { PinChunk, Runtime } from "../../../core/ports.ts";
+import type { Runtime, ZeroCopySource } from "../../../core/ports.ts";
 import { refuseIfCopy, WRITE_RULES } from "../../buckets/object-writes.ts";
 import type { AccessKeys } from "../../iam/access-keys.ts";
 import { Authorizer } from "../../iam/authorize.ts";
@@ -134,8 +134,8 @@ export interface IncomingRequest {
   readonly body: AsyncIterable<Uint8Array>;
   /** The memory of this request. The server releases it when the response has ended. */
   readonly memory?: Reservation | undefined;
-  /** If set, the body of the answer may have pinned bytes. */
-  readonly pin?: PinChunk | undefined;
+  /** If set, the body of the answer may have zero-copy bytes. */
+  readonly zeroCopy?: ZeroCopySource | undefined;
   /** The gateway fills in what it finds out about the request. */
   readonly record?: RequestRecord | undefined;
   /** Called when the signature has been verified, or an unsigned request has been authorized. The body may still be unread. */
@@ -209,7 +209,17 @@ export class Gateway {
   }
 
   /** Handles one request. Never rejects: failures become error responses. */
-  async answer({ method, target, rawHeaders, body, memory, record, onAccepted, pin, ...peer }: IncomingRequest): Promise<Answer> {
+  async answer({
+    method,
+    target,
+    rawHeaders,
+    body,
+    memory,
+    record,
+    onAccepted,
+    zeroCopy,
+    ...peer
+  }: IncomingRequest): Promise<Answer> {
     const requestId = parseTraceContext(currentTraceparent())?.traceId ?? this.#parts.runtime.random.hex(REQUEST_ID_DIGITS);
     const refuse = async (error: unknown): Promise<S3Response> => {
       const thrown = await this.#errorFor(error, request);
@@ -241,7 +251,7 @@ export class Gateway {
       if (mayWriteObjects) release = this.#parts.client.cacheGroup?.hold();
       answer = await (isForSts(request)
         ? this.#answerSts(request, body, peer, requestId, record)
-        : this.#carryOut(request, body, peer, { memory, record, onAccepted, pin })
+        : this.#carryOut(request, body, peer, { memory, record, onAccepted, zeroCopy })
       ).catch(refuse);
       // The client's next request may reach another gateway, which must not answer it from its cache.
       if (changesSettings(request) && (answer.status ?? 200) < 300) await this.#parts.siblings?.tell({ kind: "settings" });
@@ -300,7 +310,7 @@ export class Gateway {
     request: S3Request,
     source: AsyncIterable<Uint8Array>,
     peer: Omit<Origin, "isSecure">,
-    { memory, record, onAccepted, pin }: Pick<IncomingRequest, "memory" | "record" | "onAccepted" | "pin">,
+    { memory, record, onAccepted, zeroCopy }: Pick<IncomingRequest, "memory" | "record" | "onAccepted" | "zeroCopy">,
   ): Promise<S3Response> {
     const { runtime, region, configuredRegion, webhooks, isSecure = false } = this.#parts;
     const { callers } = this;
@@ -332,7 +342,7 @@ export class Gateway {
       identifyAgain,
       memory,
       onAccepted,
-      pin,
+      zeroCopy,
       record,
       runtime,
       random: runtime.random,

@@ -121,9 +121,9 @@ async function withFirstPieceRead<Piece>(body: AsyncIterable<Piece>): Promise<As
 type RequestedRange = ByteRange | { readonly last: number };
 
 /** `range` is the one that `found` has been opened with. */
-function bodyOf({ memory, pin }: Call, found: FoundFile, range: ByteRange): NonNullable<S3Response["body"]> {
+function bodyOf({ memory, zeroCopy }: Call, found: FoundFile, range: ByteRange): NonNullable<S3Response["body"]> {
   const isLargeInline = found.version.sizeBytes > DOWNLOAD_PIECE_BYTES && isInline(found.version);
-  return isLargeInline && memory !== undefined ? largeInlineBody(found, range, memory) : found.pinnedBody(pin);
+  return isLargeInline && memory !== undefined ? largeInlineBody(found, range, memory) : found.zeroCopyBody(zeroCopy);
 }
 
 function whole(call: Call, found: FoundFile, checksums = found.version.headers): S3Response {

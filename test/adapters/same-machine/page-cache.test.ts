@@ -1,19 +1,21 @@
 /** A client that copies chunks from the page cache of its machine, against a real HTTP server and real files. */
+
 import { describe, expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { statSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
-import { chunkPath, DiskChunkFiles } from "../../../../src/adapters/storage/datanode/chunk-files.ts";
-import { residentReader } from "../../../../src/adapters/storage/files/resident-read.ts";
-import { HttpBulkClient } from "../../../../src/adapters/transport/http/bulk-client.ts";
-import { CachedChunkConnections } from "../../../../src/adapters/transport/http/cached-chunks.ts";
-import { startHttpServer } from "../../../../src/adapters/transport/http/server.ts";
-import { QdfsError } from "../../../../src/core/base/errors.ts";
-import type { CachedFile, ChunkRequest, ReadResident } from "../../../../src/core/ports.ts";
-import { evictFromCache } from "../../../../src/tools/bench/machine.ts";
-import { codeFrom } from "../../../support/refusal.ts";
-import { temporaryDirs } from "../../../support/temporary-dirs.ts";
+import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
+import { residentReader } from "../../../src/adapters/same-machine/page-cache-read.ts";
+import { PageCacheRoute } from "../../../src/adapters/same-machine/page-cache-route.ts";
+import { RoutedConnections } from "../../../src/adapters/same-machine/route.ts";
+import { chunkPath, DiskChunkFiles } from "../../../src/adapters/storage/datanode/chunk-files.ts";
+import { HttpBulkClient } from "../../../src/adapters/transport/http/bulk-client.ts";
+import { startHttpServer } from "../../../src/adapters/transport/http/server.ts";
+import { QdfsError } from "../../../src/core/base/errors.ts";
+import type { CachedFile, ChunkRequest, ReadResident } from "../../../src/core/ports.ts";
+import { evictFromCache } from "../../../src/tools/bench/machine.ts";
+import { codeFrom } from "../../support/refusal.ts";
+import { temporaryDirs } from "../../support/temporary-dirs.ts";
 
 const temporary = temporaryDirs();
 const runtime = realRuntime("quiet");
@@ -40,7 +42,7 @@ function started() {
     if (isRead && target.length > 1) state.copied.push(target.length);
     return isRead;
   };
-  const client = new HttpBulkClient(runtime, undefined, new CachedChunkConnections(() => state.isLocal, noted));
+  const client = new HttpBulkClient(runtime, undefined, new RoutedConnections([new PageCacheRoute(() => state.isLocal, noted)]));
   return Object.assign(state, {
     path,
     evict: () => evictFromCache(join(path, "..")),

@@ -1,22 +1,23 @@
 /**
  * Passes the body of a PUT to a DataNode of the same machine through shared memory, which saves its encryption and the socket.
- * The request names a memory file (memory-files.ts) instead of carrying a body. The DataNode maps it (received-memory.ts), and
- * stores and verifies it like any other body. The client never touches a disk. A body that is not in such a file already is first
- * copied into one.
+ * The request names a memory file (shared-memory-files.ts) instead of carrying a body. The DataNode maps it
+ * (shared-memory-body.ts), and stores and verifies it like any other body. The client never touches a disk. A body that is not in
+ * such a file already is first copied into one.
  *
  * A request must state the secret name of its file. So a caller cannot make the DataNode read another file, or the body of
  * another client. This works only on Linux, between processes of one user.
  */
-import { writeSync } from "node:fs";
-import { NO_BYTES } from "../../../core/base/bytes.ts";
-import { limitToBudget } from "../../../core/base/memory/memory-budget.ts";
-import { KIB, MIB } from "../../../core/limits.ts";
-import type { Cancel, Timers } from "../../../core/ports.ts";
-import type { HttpReply, HttpRequest } from "./connections.ts";
-import { closeMemoryFile, createMemoryFile, type MemoryFile, mappedBuffers, SHARED_BODY_BYTES_MAX } from "./memory-files.ts";
 
-/** Replaces the body of a PUT: `PID DESCRIPTOR SECRET SIZE`, and `START` unless the body begins with the file. */
-export const SHARED_HEADER = "x-qdfs-shared";
+import { writeSync } from "node:fs";
+import { NO_BYTES } from "../../core/base/bytes.ts";
+import { limitToBudget } from "../../core/base/memory/memory-budget.ts";
+import { KIB, MIB } from "../../core/limits.ts";
+import type { Cancel, Timers } from "../../core/ports.ts";
+import { SHARED_BODY_BYTES_MAX, SHARED_HEADER } from "../transport/http/bulk-wire.ts";
+import type { HttpReply, HttpRequest } from "../transport/http/connections.ts";
+import type { ChunkRoute, IsLocal, Send } from "./route.ts";
+import { closeMemoryFile, createMemoryFile, type MemoryFile, mappedBuffers } from "./shared-memory-files.ts";
+
 /** The shared memory into which a process copies chunks for the DataNodes of its machine. Further chunks use the socket. */
 const SHARED_BYTES_MAX = 48 * MIB;
 /** A smaller chunk goes through the socket, because opening the shared memory would cost more than the copy. */
@@ -26,7 +27,12 @@ const IDLE_MS = 1_000;
 /** After a DataNode has refused a shared body, it gets this many through the socket. */
 export const PAUSED_BODIES = 100;
 
-type Send = (request: HttpRequest) => Promise<HttpReply>;
+export function sharedMemoryRoute(isLocal: IsLocal, bodies: SharedBodies): ChunkRoute {
+  return {
+    carry: ({ http, request, send }) =>
+      request.body !== undefined && isLocal(http, request.target) ? bodies.put(http, request, send) : undefined,
+  };
+}
 
 /** The client's side. It reuses the files of its copies, because new pages would cost more than the copy. */
 export class SharedBodies {

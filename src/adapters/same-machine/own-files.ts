@@ -11,19 +11,19 @@
 import { randomUUID } from "node:crypto";
 import { existsSync, unlink } from "node:fs";
 import { join } from "node:path";
-import type { ChunkId } from "../../../core/base/ids.ts";
-import { BoundedCache } from "../../../core/base/memory/bounded-cache.ts";
-import { MIB } from "../../../core/limits.ts";
-import type { LocalChunkFiles, Runtime, StagedFile } from "../../../core/ports.ts";
-import { CachedReader } from "../files/cached-read.ts";
-import { readFileRange } from "../files/direct-read.ts";
-import { systemCode } from "../files/file-failure.ts";
-import { loadInHugePages } from "../files/huge-pages.ts";
-import { NewFile } from "../files/new-file.ts";
-import { appendSealed } from "../files/sealed-file.ts";
-import { SEAL_BYTES, type SealingCipher, type SealingKey } from "../files/sealing-key.ts";
-import { chunkPath, sealedNameOf, stagingDirectory } from "./chunk-files.ts";
-import { ChunkOrder, runnablePerCore } from "./chunk-order.ts";
+import type { ChunkId } from "../../core/base/ids.ts";
+import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
+import { MIB } from "../../core/limits.ts";
+import type { LocalChunkFiles, Runtime, StagedFile } from "../../core/ports.ts";
+import { chunkPath, sealedNameOf, stagingDirectory } from "../storage/datanode/chunk-files.ts";
+import { ChunkOrder, runnablePerCore } from "../storage/datanode/chunk-order.ts";
+import { CachedReader } from "../storage/files/cached-read.ts";
+import { readFileRange } from "../storage/files/direct-read.ts";
+import { systemCode } from "../storage/files/file-failure.ts";
+import { loadInHugePages } from "../storage/files/huge-pages.ts";
+import { NewFile } from "../storage/files/new-file.ts";
+import { appendSealed } from "../storage/files/sealed-file.ts";
+import { SEAL_BYTES, type SealingCipher, type SealingKey } from "../storage/files/sealing-key.ts";
 
 /** All requests for a data directory share a reader, which loads the C library once, and learns what the file system supports. */
 const readers = new Map<string, CachedReader>();

@@ -1,13 +1,20 @@
 /**
- * Sends pinned pages of the page cache straight to the socket of a response. The runtime does not know of these bytes, so they
+ * Sends pages of the page cache straight to the socket of a response. The runtime does not know of these bytes, so they
  * are sent only while it holds back none of its own.
  */
 import type { ServerResponse } from "node:http";
 import { QdfsError } from "../../core/base/errors.ts";
 import { isLoopback } from "../../core/base/units.ts";
 import { KIB, MIB } from "../../core/limits.ts";
-import type { PinChunk, PinnedBytes, PinnedFiles, Timers } from "../../core/ports.ts";
-import { descriptorOf, hasTransmittedAll, limitSocketBuffer, sendQueueOf, unlimitSocketBuffer, useReno } from "./descriptors.ts";
+import type { Timers, ZeroCopyBytes, ZeroCopyFiles, ZeroCopySource } from "../../core/ports.ts";
+import {
+  descriptorOf,
+  hasTransmittedAll,
+  limitSocketBuffer,
+  sendQueueOf,
+  unlimitSocketBuffer,
+  useReno,
+} from "../transport/descriptors.ts";
 
 /** The runtime collects smaller writes, and calls back before it has passed them to the kernel. */
 const FLUSHING_BYTES = 32 * KIB;
@@ -15,52 +22,52 @@ const FLUSHING_BYTES = 32 * KIB;
 const COPIED_BYTES_MAX = MIB;
 /**
  * The kernel cannot evict pages while a socket has not sent them, and a few bytes hold a whole huge page. So only this many
- * connections at a time may hold pinned bytes, or stalled readers could fill the memory.
+ * connections at a time may hold such pages, or stalled readers could fill the memory.
  */
-export const PINNING_CONNECTIONS_MAX = 32;
+export const ZERO_COPY_CONNECTIONS_MAX = 32;
 const POLL_MS_MAX = 1000;
-/** The end of a body with pinned bytes is copied. It is larger than the 64 KiB that the kernel puts into one segment. */
+/** The end of a zero-copy body is copied. It is larger than the 64 KiB that the kernel puts into one segment. */
 export const TAIL_BYTES: number = 72 * KIB;
 
-/** A connection whose pipes or socket may hold pinned bytes. */
+/** A connection whose pipes or socket may hold such pages. */
 interface Slot {
-  /** The last bytes that were pinned for it. */
-  readonly pinned: PinnedBytes;
+  /** The last bytes that were put into pipes for it. */
+  readonly pages: ZeroCopyBytes;
   /** A position in the connection's stream that lies behind them. It is set once they have left the pipes. */
   endByte?: number;
 }
 
 /**
- * Decides which responses may pin chunks. A connection keeps its slot until the peer has acknowledged the pinned bytes, which can
- * be long before or after the end of the response. The kernel is asked about that only when a slot is needed.
+ * Decides which responses may send chunks by zero copy. A connection keeps its slot until the peer has acknowledged those
+ * bytes, which can be long before or after the end of the response. The kernel is asked about that only when a slot is needed.
  */
-export class PinningResponses {
-  readonly #load: () => PinChunk | undefined;
-  #pin: PinChunk | "not loaded" | undefined = "not loaded";
+export class ZeroCopyResponses {
+  readonly #load: () => ZeroCopySource | undefined;
+  #zeroCopy: ZeroCopySource | "not loaded" | undefined = "not loaded";
   readonly #slots = new Map<object, Slot>();
 
-  /** `load` is called when the first chunk is to be pinned. */
-  constructor(load: () => PinChunk | undefined) {
+  /** `load` is called when the first chunk is to be sent in this way. */
+  constructor(load: () => ZeroCopySource | undefined) {
     this.#load = load;
   }
 
-  pinFor(response: ServerResponse): PinChunk {
+  sourceFor(response: ServerResponse): ZeroCopySource {
     return (chunk, start, end) => {
       const { socket } = response;
       if (end - start < COPIED_BYTES_MAX || socket === null || plainDescriptorOf(response) === undefined) return undefined;
       if (!this.#slots.has(socket) && !this.#hasRoom()) return undefined;
-      if (this.#pin === "not loaded") this.#pin = this.#load();
-      const pinned = this.#pin?.(chunk, start, end);
-      if (pinned === undefined) return undefined;
-      // BBR would set a timer for each pinned segment, which costs more than a copy. Within one machine, nothing is congested.
+      if (this.#zeroCopy === "not loaded") this.#zeroCopy = this.#load();
+      const pages = this.#zeroCopy?.(chunk, start, end);
+      if (pages === undefined) return undefined;
+      // BBR would set a timer for each such segment, which costs more than a copy. Within one machine, nothing is congested.
       if (!this.#slots.has(socket) && isLoopback(socket.remoteAddress ?? "")) useReno(socket);
-      this.#slots.set(socket, { pinned });
-      return pinned;
+      this.#slots.set(socket, { pages });
+      return pages;
     };
   }
 
   /**
-   * Call this before the end of a response. If that will close the connection, it waits until the pinned bytes have left. The
+   * Call this before the end of a response. If that will close the connection, it waits until the pages have left. The
    * kernel would keep them for minutes in a closed socket, where they cannot be counted.
    */
   async beforeEnd({ socket, req }: ServerResponse, timers: Timers): Promise<void> {
@@ -71,16 +78,16 @@ export class PinningResponses {
   }
 
   #hasRoom(): boolean {
-    if (this.#slots.size < PINNING_CONNECTIONS_MAX) return true;
+    if (this.#slots.size < ZERO_COPY_CONNECTIONS_MAX) return true;
     for (const socket of this.#slots.keys()) if (!this.#holdsPages(socket)) this.#slots.delete(socket);
-    return this.#slots.size < PINNING_CONNECTIONS_MAX;
+    return this.#slots.size < ZERO_COPY_CONNECTIONS_MAX;
   }
 
   #holdsPages(socket: object): boolean {
     const slot = this.#slots.get(socket);
     const queue = slot && sendQueueOf(socket);
     if (slot === undefined || queue === undefined) return false;
-    if (slot.pinned.leftBytes > 0) return true;
+    if (slot.pages.leftBytes > 0) return true;
     slot.endByte ??= queue.acknowledgedBytes + queue.queuedBytes;
     return queue.queuedBytes > 0 && queue.acknowledgedBytes < slot.endByte;
   }
@@ -92,16 +99,16 @@ export function write(response: ServerResponse, bytes: Uint8Array): Promise<void
 }
 
 /**
- * Sends the body of a response. Pinned bytes change if another program truncates or overwrites their file. So a body with such
- * bytes is completed only after they have been transmitted, and their files have been found unchanged.
+ * Sends the body of a response. Zero-copy bytes change if another program truncates or overwrites their file. So a body with
+ * such bytes is completed only after they have been transmitted, and their files have been found unchanged.
  */
 export class BodySender {
   readonly #response: ServerResponse;
   readonly #onSent: (sizeBytes: number, isZeroCopy: boolean) => void;
   /** The bytes of the body that have been neither sent nor put into the tail. */
   #leftBytes: number;
-  /** The pinned pieces whose files have not been checked, each with the number of bytes that follow it. */
-  #unchecked: { readonly files: PinnedFiles; readonly followingBytes: number }[] = [];
+  /** The zero-copy pieces whose files have not been checked, each with the number of bytes that follow it. */
+  #unchecked: { readonly files: ZeroCopyFiles; readonly followingBytes: number }[] = [];
   #tail: Uint8Array | undefined;
 
   /** `onSent` is told of all bytes, and whether they were sent without a copy. */
@@ -137,25 +144,25 @@ export class BodySender {
    * socket has room, which only the runtime can do.
    * @throws QdfsError CORRUPT if the file of an earlier piece has changed
    */
-  async sendPinned(pinned: PinnedBytes): Promise<void> {
+  async sendPages(pages: ZeroCopyBytes): Promise<void> {
     const response = this.#response;
     this.#checkAcknowledged();
-    this.#unchecked.push({ files: pinned.takeFiles(), followingBytes: this.#leftBytes - pinned.leftBytes });
+    this.#unchecked.push({ files: pages.takeFiles(), followingBytes: this.#leftBytes - pages.leftBytes });
     const buffer = Buffer.allocUnsafeSlow(FLUSHING_BYTES);
-    while (pinned.leftBytes > 0 && this.#bytesBeforeTail > 0 && !response.destroyed) {
-      await this.#copy(pinned.copyTo(buffer));
+    while (pages.leftBytes > 0 && this.#bytesBeforeTail > 0 && !response.destroyed) {
+      await this.#copy(pages.copyTo(buffer));
       const descriptor = plainDescriptorOf(response);
       if (descriptor === undefined || response.writableLength > 0 || this.#bytesBeforeTail === 0) continue;
-      const sentBytes = pinned.sendTo(descriptor, this.#bytesBeforeTail);
+      const sentBytes = pages.sendTo(descriptor, this.#bytesBeforeTail);
       this.#leftBytes -= sentBytes;
       this.#onSent(sentBytes, true);
     }
-    if (pinned.leftBytes > 0 && !response.destroyed) this.#leftBytes -= pinned.copyTo(this.#roomInTail()).length;
+    if (pages.leftBytes > 0 && !response.destroyed) this.#leftBytes -= pages.copyTo(this.#roomInTail()).length;
   }
 
   /**
    * Sends what was held back. It does not wait for acknowledgements, which would add a round trip to every response.
-   * @throws QdfsError CORRUPT if the file of a pinned piece has changed
+   * @throws QdfsError CORRUPT if the file of a zero-copy piece has changed
    */
   async finish(): Promise<void> {
     const { socket } = this.#response;

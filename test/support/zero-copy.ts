@@ -6,8 +6,8 @@ import type { CachedChunk } from "../../src/core/ports.ts";
 
 const [EXT4, XFS, BTRFS] = [0xef53, 0x58465342, 0x9123683e];
 
-/** It does not ask the code under test, so that a runtime which turns pinning off fails the tests instead of skipping them. */
-export const CAN_PIN: boolean =
+/** It does not ask the code under test, so that a runtime which turns zero copy off fails the tests instead of skipping them. */
+export const HAS_ZERO_COPY: boolean =
   process.platform === "linux" &&
   release().localeCompare("5.14", "en", { numeric: true }) >= 0 &&
   [EXT4, XFS, BTRFS].includes(statfsSync(tmpdir()).type);

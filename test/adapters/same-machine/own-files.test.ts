@@ -4,23 +4,24 @@ import { expect, test } from "bun:test";
 import { randomBytes, randomUUID } from "node:crypto";
 import { readdirSync, readFileSync, rmSync, truncateSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
-import { chunkPath, DiskChunkFiles, stagingDirectory } from "../../../../src/adapters/storage/datanode/chunk-files.ts";
-import { localChunkFiles } from "../../../../src/adapters/storage/datanode/local-chunk-files.ts";
-import { CachedReader } from "../../../../src/adapters/storage/files/cached-read.ts";
-import { KEY_BYTES, SealingKey } from "../../../../src/adapters/storage/files/sealing-key.ts";
-import { HttpBulkClient } from "../../../../src/adapters/transport/http/bulk-client.ts";
-import { chunkTarget } from "../../../../src/adapters/transport/http/bulk-wire.ts";
-import { LocalChunkConnections } from "../../../../src/adapters/transport/http/local-chunks.ts";
-import { startHttpServer } from "../../../../src/adapters/transport/http/server.ts";
-import { checksumOf } from "../../../../src/core/base/checksum.ts";
-import { QdfsError } from "../../../../src/core/base/errors.ts";
-import { CHUNK_BYTES_MAX } from "../../../../src/core/limits.ts";
-import type { BulkHandler, CachedFile, LocalChunkFiles } from "../../../../src/core/ports.ts";
-import { evictFromCache } from "../../../../src/tools/bench/machine.ts";
-import { until } from "../../../support/patience.ts";
-import { codeFrom } from "../../../support/refusal.ts";
-import { temporaryDirs } from "../../../support/temporary-dirs.ts";
+import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
+import { localChunkFiles } from "../../../src/adapters/same-machine/own-files.ts";
+import { OwnFilesRoute } from "../../../src/adapters/same-machine/own-files-route.ts";
+import { RoutedConnections } from "../../../src/adapters/same-machine/route.ts";
+import { chunkPath, DiskChunkFiles, stagingDirectory } from "../../../src/adapters/storage/datanode/chunk-files.ts";
+import { CachedReader } from "../../../src/adapters/storage/files/cached-read.ts";
+import { KEY_BYTES, SealingKey } from "../../../src/adapters/storage/files/sealing-key.ts";
+import { HttpBulkClient } from "../../../src/adapters/transport/http/bulk-client.ts";
+import { chunkTarget } from "../../../src/adapters/transport/http/bulk-wire.ts";
+import { startHttpServer } from "../../../src/adapters/transport/http/server.ts";
+import { checksumOf } from "../../../src/core/base/checksum.ts";
+import { QdfsError } from "../../../src/core/base/errors.ts";
+import { CHUNK_BYTES_MAX } from "../../../src/core/limits.ts";
+import type { BulkHandler, CachedFile, LocalChunkFiles } from "../../../src/core/ports.ts";
+import { evictFromCache } from "../../../src/tools/bench/machine.ts";
+import { until } from "../../support/patience.ts";
+import { codeFrom } from "../../support/refusal.ts";
+import { temporaryDirs } from "../../support/temporary-dirs.ts";
 
 const temporary = temporaryDirs();
 const runtime = realRuntime("quiet");
@@ -59,7 +60,7 @@ async function started(change: (real: LocalChunkFiles) => Partial<LocalChunkFile
     };
     return { ...others, read: noted };
   };
-  const client = new HttpBulkClient(runtime, undefined, new LocalChunkConnections(find));
+  const client = new HttpBulkClient(runtime, undefined, new RoutedConnections([new OwnFilesRoute(find)]));
   const put = (index: number, checksum = SUM, signal?: AbortSignal) =>
     client.putChunk(server.address, idOf(index), "/a", BYTES, checksum, signal);
   await put(0);
@@ -89,7 +90,7 @@ test("after the first receipt, bytes go through files in both directions, also f
 test("chunks that are sent together with the first one wait for its receipt, and are staged only if it comes", async () => {
   using node = await started();
   const routesOf = async (indexes: number[]): Promise<string[]> => {
-    const client = new HttpBulkClient(runtime, undefined, new LocalChunkConnections(node.find));
+    const client = new HttpBulkClient(runtime, undefined, new RoutedConnections([new OwnFilesRoute(node.find)]));
     node.seen.puts.length = 0;
     await Promise.allSettled(indexes.map((index) => client.putChunk(node.http, idOf(index), "/a", BYTES, SUM)));
     client.close();

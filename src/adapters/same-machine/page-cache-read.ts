@@ -3,15 +3,12 @@
  * starts no read there and does not update the access time. So a process that must outlive a hung disk can call it in its main
  * thread. Only the file's owner can read in this way.
  */
-import { closeSync, constants } from "node:fs";
-import type { ReadResident } from "../../../core/ports.ts";
-import { tryLoadLibc } from "../../runtime/libc.ts";
-import { loadIsResident, loadReadNoWait } from "./cached-read.ts";
 
-const SYS_OPENAT2 = 437;
-const AT_FDCWD = -100;
-export const O_CLOEXEC = 0x80000;
-const RESOLVE_CACHED = 0x20n;
+import { closeSync, constants } from "node:fs";
+import type { ReadResident } from "../../core/ports.ts";
+import { tryLoadLibc } from "../runtime/libc.ts";
+import { AT_FDCWD, O_CLOEXEC, RESOLVE_CACHED, SYS_OPENAT2 } from "../runtime/linux.ts";
+import { loadIsResident, loadReadNoWait } from "../storage/files/cached-read.ts";
 
 /** Opens a file for reading. Returns -1 if that fails, or if a part of the path would have to be looked up on the disk. */
 export type OpenResident = (path: string, flags: number) => number;

@@ -5,21 +5,19 @@
  */
 
 import { randomInt } from "node:crypto";
-import { NO_BYTES } from "../../../core/base/bytes.ts";
-import { checksumOf } from "../../../core/base/checksum.ts";
-import { unlessAborted } from "../../../core/base/concurrency/abort.ts";
-import type { ChunkId } from "../../../core/base/ids.ts";
-import { CHUNK_BYTES_MAX } from "../../../core/limits.ts";
-import type { FindLocalFiles, LocalChunkFiles } from "../../../core/ports.ts";
-import { hasZerosIndex } from "../../../core/wire/extents.ts";
-import { isShardName } from "../../../core/wire/stripe.ts";
-import type { Link } from "../links.ts";
-import { ACCEPT_FILE_HEADER, FILE_STATUS, LOCAL_BYTES_MIN, parseChunkPath, STAGED_HEADER } from "./bulk-wire.ts";
-import { type Allocate, HttpConnections, type HttpReply, type HttpRequest } from "./connections.ts";
+import { NO_BYTES } from "../../core/base/bytes.ts";
+import { checksumOf } from "../../core/base/checksum.ts";
+import { unlessAborted } from "../../core/base/concurrency/abort.ts";
+import type { ChunkId } from "../../core/base/ids.ts";
+import { CHUNK_BYTES_MAX } from "../../core/limits.ts";
+import type { FindLocalFiles, LocalChunkFiles } from "../../core/ports.ts";
+import { hasZerosIndex } from "../../core/wire/extents.ts";
+import { isShardName } from "../../core/wire/stripe.ts";
+import { ACCEPT_FILE_HEADER, FILE_STATUS, LOCAL_BYTES_MIN, parseChunkPath, STAGED_HEADER } from "../transport/http/bulk-wire.ts";
+import type { HttpReply, HttpRequest } from "../transport/http/connections.ts";
+import type { ChunkRoute, Send, Transfer } from "./route.ts";
 
-type Send = (request: HttpRequest) => Promise<HttpReply>;
-
-export class LocalChunkConnections extends HttpConnections {
+export class OwnFilesRoute implements ChunkRoute {
   readonly #findFiles: FindLocalFiles;
   /** Whether the DataNode has accepted the last chunk. If not, its disk may be full, so nothing is written there unasked. */
   #isAccepting = false;
@@ -27,19 +25,22 @@ export class LocalChunkConnections extends HttpConnections {
   #firstPut: Promise<unknown> | undefined;
 
   constructor(findFiles: FindLocalFiles) {
-    super();
     this.#findFiles = findFiles;
   }
 
-  override async send(link: Link, request: HttpRequest, allocate: Allocate, signal: AbortSignal): Promise<HttpReply> {
-    const send: Send = (sent) => super.send(link, sent, allocate, signal);
-    const chunk = parseChunkPath(request.target)?.chunk;
-    const files = chunk === undefined || isShardName(chunk) ? undefined : this.#findFiles(link.http);
-    if (chunk === undefined || files === undefined) return await send(request);
-    if (request.body === undefined) return await get(files, chunk, request, send, allocate, signal);
+  carry(transfer: Transfer): Promise<HttpReply> | undefined {
+    const { target, body } = transfer.request;
+    const chunk = parseChunkPath(target)?.chunk;
+    const files = chunk === undefined || isShardName(chunk) ? undefined : this.#findFiles(transfer.http);
+    if (chunk === undefined || files === undefined) return undefined;
+    return body === undefined ? get(files, chunk, transfer) : this.#putInTurn(files, chunk, body, transfer);
+  }
+
+  async #putInTurn(files: LocalChunkFiles, chunk: ChunkId, bytes: Uint8Array, transfer: Transfer): Promise<HttpReply> {
+    const { request, send, signal } = transfer;
     // Other chunks wait for the first one. Through the socket, they would be written out of order, which costs readers seeks.
     if (!this.#isAccepting && this.#firstPut !== undefined) await unlessAborted(this.#firstPut, signal);
-    const reply = this.#put(files, chunk, request, request.body, send, signal);
+    const reply = this.#put(files, chunk, request, bytes, send, signal);
     this.#firstPut ??= Promise.allSettled([reply]);
     return await reply;
   }
@@ -89,14 +90,7 @@ async function putStaged(
   }
 }
 
-async function get(
-  files: LocalChunkFiles,
-  chunk: ChunkId,
-  request: HttpRequest,
-  send: Send,
-  allocate: Allocate,
-  signal: AbortSignal,
-): Promise<HttpReply> {
+async function get(files: LocalChunkFiles, chunk: ChunkId, { request, send, allocate, signal }: Transfer): Promise<HttpReply> {
   const reply = await send({ ...request, headers: `${request.headers}${ACCEPT_FILE_HEADER}: 1\r\n` });
   if (reply.status !== FILE_STATUS) return reply;
   const [, size, start = "0"] = /^(\d{1,15})(?: (\d{1,15}))?$/.exec(Buffer.from(reply.body).toString()) ?? [];

@@ -1,13 +1,12 @@
 /**
- * A DataNode's side of shared bodies (shared-bodies.ts): it maps the memory file that a request names. Clients reuse their files,
- * and mapping the pages again would cost half as much as copying them, so a mapping stays for a few seconds after its last use.
+ * A DataNode's side of shared-memory-route.ts: it maps the memory file that a request names. Clients reuse their files, and
+ * mapping the pages again would cost half as much as copying them, so a mapping stays for a few seconds after its last use.
  */
 import { closeSync, constants, openSync, readlinkSync } from "node:fs";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { freeBytes } from "../../../core/base/memory/free-bytes.ts";
 import { realTimers } from "../../runtime/runtime.ts";
-import { linkOfMemoryFile, SHARED_BODY_BYTES_MAX } from "./memory-files.ts";
-import { SHARED_HEADER } from "./shared-bodies.ts";
+import { memoryFileName, SHARED_BODY_BYTES_MAX, SHARED_HEADER } from "./bulk-wire.ts";
 
 /** A mapping can keep a client's memory alive, so it ends when it has not been used for between one and two such periods. */
 const SWEEP_MS = 3_000;
@@ -72,7 +71,7 @@ function newMapping(path: string, secret: string): Mapping {
 
 function mapFile(path: string, secret: string): Uint8Array {
   const requireSecret = (link: string): void => {
-    if (readlinkSync(link) !== linkOfMemoryFile(secret)) throw unreadable();
+    if (readlinkSync(link) !== `/memfd:${memoryFileName(secret)} (deleted)`) throw unreadable();
   };
   let file: number | undefined;
   try {

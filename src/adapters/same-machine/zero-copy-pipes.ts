@@ -5,18 +5,34 @@
  * shows exactly the pages that will be sent, and its checksum covers them. `sendfile` could send a page that was reloaded from
  * the disk after its verification.
  *
- * The files are mapped only during that synchronous call, and must be in memory, as in resident-read.ts. They stay open until
+ * The files are mapped only during that synchronous call, and must be in memory, as in page-cache-read.ts. They stay open until
  * their pages have been sent, because a path does not find a file that was damaged and then quarantined, replaced or deleted.
  */
+
 import { close, closeSync, constants, fstatSync, openSync, readSync, type Stats } from "node:fs";
 import { constants as osConstants } from "node:os";
-import { assert } from "../../../core/base/errors.ts";
-import { MIB, TRANSFER_BUFFER_BYTES_MAX } from "../../../core/limits.ts";
-import type { CachedChunk, PinChunk, PinnedBytes, PinnedFiles } from "../../../core/ports.ts";
-import { type LibcCalls, tryLoadLibc } from "../../runtime/libc.ts";
-import { systemCode } from "./file-failure.ts";
-import { HUGE_PAGE_BYTES } from "./huge-pages.ts";
-import { loadOpenResident, O_CLOEXEC, type OpenResident } from "./resident-read.ts";
+import { assert } from "../../core/base/errors.ts";
+import { MIB, TRANSFER_BUFFER_BYTES_MAX } from "../../core/limits.ts";
+import type { CachedChunk, ZeroCopyBytes, ZeroCopyFiles, ZeroCopySource } from "../../core/ports.ts";
+import { type LibcCalls, tryLoadLibc } from "../runtime/libc.ts";
+import {
+  F_RDLCK,
+  F_SETLEASE,
+  F_SETPIPE_SZ,
+  F_SETSIG,
+  F_UNLCK,
+  MADV_POPULATE_READ,
+  MAP_FIXED,
+  MAP_PRIVATE_ANONYMOUS,
+  MAP_SHARED,
+  O_CLOEXEC,
+  PROT_NONE,
+  PROT_READ,
+  SPLICE_F_NONBLOCK,
+} from "../runtime/linux.ts";
+import { systemCode } from "../storage/files/file-failure.ts";
+import { HUGE_PAGE_BYTES } from "../storage/files/huge-pages.ts";
+import { loadOpenResident, type OpenResident } from "./page-cache-read.ts";
 
 /** By default, Linux lets an ordinary user enlarge a pipe up to this size. */
 const PIPE_BYTES = MIB;
@@ -25,16 +41,11 @@ export const PIPES_MAX = 32;
 /** A stalled reader keeps a few files open, so their number is limited, too. */
 export const FILES_MAX = 128;
 
-const [PROT_NONE, PROT_READ] = [0, 1];
-const [MAP_SHARED, MAP_FIXED, MAP_PRIVATE_ANONYMOUS] = [1, 0x10, 0x22];
-const [F_SETSIG, F_SETLEASE, F_SETPIPE_SZ, F_RDLCK, F_UNLCK] = [10, 1024, 1031, 0, 2];
-const [SPLICE_F_NONBLOCK, MADV_POPULATE_READ] = [2, 22];
-
 const CALLS = ["fcntl", "getpagesize", "madvise", "mincore", "mmap", "pipe2", "splice"] as const;
 type Libc = LibcCalls<(typeof CALLS)[number]>;
 
 /** Returns undefined unless this is Linux 5.14 or later. `gatewayCount` processes share the limit on pipes. */
-export function chunkPinner(gatewayCount = 1): PinChunk | undefined {
+export function zeroCopySource(gatewayCount = 1): ZeroCopySource | undefined {
   const libc = tryLoadLibc(CALLS);
   if (libc === undefined || libc.madvise(0, 0, MADV_POPULATE_READ) !== 0) return undefined;
   // Without `openat2`, only the gateway of a sole DataNode learns of cached files, and that may wait for its disk.
@@ -42,8 +53,8 @@ export function chunkPinner(gatewayCount = 1): PinChunk | undefined {
   const reserved = Number(libc.mmap(0, TRANSFER_BUFFER_BYTES_MAX + HUGE_PAGE_BYTES, PROT_NONE, MAP_PRIVATE_ANONYMOUS, -1, 0));
   if (reserved === -1) return undefined;
   // Huge pages can be mapped only at a multiple of their size.
-  const pinner = new Pinner(libc, open, Math.ceil(reserved / HUGE_PAGE_BYTES) * HUGE_PAGE_BYTES, PIPES_MAX / gatewayCount);
-  return (chunk, start, end) => pinner.pin(chunk, start, end + 1);
+  const filler = new PipeFiller(libc, open, Math.ceil(reserved / HUGE_PAGE_BYTES) * HUGE_PAGE_BYTES, PIPES_MAX / gatewayCount);
+  return (chunk, start, end) => filler.fill(chunk, start, end + 1);
 }
 
 function openPlainly(path: string, flags: number): number {
@@ -55,7 +66,7 @@ function openPlainly(path: string, flags: number): number {
   }
 }
 
-class Pinner {
+class PipeFiller {
   readonly #libc: Libc;
   readonly #open: OpenResident;
   readonly #pageBytes: number;
@@ -78,15 +89,15 @@ class Pinner {
     this.#pages = new Uint8Array(TRANSFER_BUFFER_BYTES_MAX / this.#pageBytes);
   }
 
-  /** Pins the bytes from `start` up to `end`. */
-  pin(cached: CachedChunk, start: number, end: number): PinnedBytes | undefined {
+  /** Fills pipes with the bytes from `start` up to `end`. */
+  fill(cached: CachedChunk, start: number, end: number): ZeroCopyBytes | undefined {
     const { files, fileStart, sizeBytes } = cached;
     const fileBytes = Math.ceil(sizeBytes / files.length);
     const isMappable = sizeBytes <= TRANSFER_BUFFER_BYTES_MAX && (files.length === 1 || fileBytes % this.#pageBytes === 0);
     if (!isMappable || this.#pipes.count + files.length * Math.ceil(fileBytes / PIPE_BYTES) > this.#pipesMax) return undefined;
     if (this.#files.count + files.length > FILES_MAX) return undefined;
     const opened = new OpenFiles(this.#files);
-    const pinned = new PipedBytes(this.#libc, this.#pipes, opened);
+    const piped = new PipedBytes(this.#libc, this.#pipes, opened);
     // The checksum also reads the bytes around a range. If they were evicted meanwhile, this thread would wait for the disk.
     const around = new PipedBytes(this.#libc, this.#pipes);
     let isIntact = false;
@@ -102,7 +113,7 @@ class Pinner {
           opened.add(file);
           if (!this.#map(file, fileStart, at, mappedBytes)) return false;
           return (
-            around.fill(file, fileStart, from) && pinned.fill(file, from, to) && around.fill(file, to, fileStart + mappedBytes)
+            around.fill(file, fileStart, from) && piped.fill(file, from, to) && around.fill(file, to, fileStart + mappedBytes)
           );
         }) &&
         // This fails where reading the mapping would raise SIGBUS, and it is faster than page faults.
@@ -113,9 +124,9 @@ class Pinner {
       assert(Number(address) === this.#address, "a mapping can be replaced by an empty one");
       for (const file of opened.descriptors) this.#libc.fcntl(file, F_SETLEASE, F_UNLCK);
       around.release();
-      if (!isIntact) pinned.release();
+      if (!isIntact) piped.release();
     }
-    return isIntact ? pinned : undefined;
+    return isIntact ? piped : undefined;
   }
 
   /** Maps a file from `fileStart` on at offset `at`. Returns whether that worked, and those bytes are in the page cache. */
@@ -134,7 +145,7 @@ class Pinner {
   }
 }
 
-class OpenFiles implements PinnedFiles {
+class OpenFiles implements ZeroCopyFiles {
   /** Counts the open files of all downloads. */
   readonly #all: { count: number };
   /** The state of each file before its verification, by descriptor. */
@@ -179,14 +190,14 @@ interface Pipe {
 }
 
 /** Pipes are not reused, so that no download can get what another one has left behind. */
-class PipedBytes implements PinnedBytes {
+class PipedBytes implements ZeroCopyBytes {
   readonly #libc: Libc;
   /** Counts the open pipes of all downloads. */
   readonly #all: { count: number };
   readonly #pipes: Pipe[] = [];
-  #files: PinnedFiles | undefined;
+  #files: ZeroCopyFiles | undefined;
 
-  constructor(libc: Libc, all: { count: number }, files?: PinnedFiles) {
+  constructor(libc: Libc, all: { count: number }, files?: ZeroCopyFiles) {
     this.#files = files;
     this.#libc = libc;
     this.#all = all;
@@ -229,7 +240,7 @@ class PipedBytes implements PinnedBytes {
     return target.subarray(0, copiedBytes);
   }
 
-  takeFiles(): PinnedFiles {
+  takeFiles(): ZeroCopyFiles {
     const files = this.#files;
     assert(files !== undefined, "the files are taken once, and before the release");
     this.#files = undefined;

@@ -1,16 +1,17 @@
 /**
  * Anonymous files in memory (memfds), which other processes of the same user can open through /proc. The name of each is a random
  * secret. A gateway maps such files as the buffers of its chunks, so that the DataNodes of its machine read a chunk without any
- * copy (shared-bodies.ts).
+ * copy (shared-memory-route.ts).
  */
+
 import { randomUUID } from "node:crypto";
 import { closeSync, ftruncateSync } from "node:fs";
-import type { BufferSource } from "../../../core/base/memory/buffer-pool.ts";
-import { KIB, MIB } from "../../../core/limits.ts";
-import { type LibcCalls, tryLoadLibc } from "../../runtime/libc.ts";
+import type { BufferSource } from "../../core/base/memory/buffer-pool.ts";
+import { KIB } from "../../core/limits.ts";
+import { type LibcCalls, tryLoadLibc } from "../runtime/libc.ts";
+import { FALLOC_KEEP_SIZE, FALLOC_PUNCH_HOLE, MFD_CLOEXEC } from "../runtime/linux.ts";
+import { memoryFileName, SHARED_BODY_BYTES_MAX } from "../transport/http/bulk-wire.ts";
 
-/** Larger bodies are not passed through shared memory, because handling one at once would block the event loop for too long. */
-export const SHARED_BODY_BYTES_MAX = 16 * MIB;
 /** Smaller buffers stay on the heap, because there are many of them, and copying one costs little. */
 const MAPPED_BYTES_MIN = 256 * KIB;
 /** Each mapped buffer needs a descriptor. Further buffers come from the heap. */
@@ -26,7 +27,6 @@ export interface MemoryFile {
   isSpoiled: boolean;
 }
 
-const [MFD_CLOEXEC, FALLOC_KEEP_SIZE, FALLOC_PUNCH_HOLE] = [1, 1, 2];
 const CALLS = ["fallocate", "memfd_create"] as const;
 let loaded: { readonly libc: LibcCalls<(typeof CALLS)[number]> | undefined } | undefined;
 
@@ -35,15 +35,10 @@ function calls(): LibcCalls<(typeof CALLS)[number]> | undefined {
   return loaded.libc;
 }
 
-/** What /proc shows as the target of a descriptor of the file. */
-export function linkOfMemoryFile(secret: string): string {
-  return `/memfd:qdfs-${secret} (deleted)`;
-}
-
 /** An empty file, or undefined if the system does not provide one. */
 export function createMemoryFile(capacityBytes: number): MemoryFile | undefined {
   const secret = randomUUID();
-  const descriptor = calls()?.memfd_create(Buffer.from(`qdfs-${secret}\0`), MFD_CLOEXEC) ?? -1;
+  const descriptor = calls()?.memfd_create(Buffer.from(`${memoryFileName(secret)}\0`), MFD_CLOEXEC) ?? -1;
   return descriptor < 0 ? undefined : { descriptor, secret, capacityBytes, readers: 0, isSpoiled: false };
 }
 

@@ -1,4 +1,4 @@
-/** Pinned bytes bypass the runtime's HTTP server. These tests check what that assumes of the runtime. */
+/** Zero-copy bytes bypass the runtime's HTTP server. These tests check what that assumes of the runtime. */
 import { describe, expect, test } from "bun:test";
 import { createPublicKey, randomBytes } from "node:crypto";
 import { once } from "node:events";
@@ -7,27 +7,27 @@ import { createServer } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import { connect } from "node:net";
 import { loadLibc } from "../../../src/adapters/runtime/libc.ts";
-import { chunkPinner } from "../../../src/adapters/storage/files/pinned-read.ts";
-import { descriptorOf, limitSocketBuffer, sendQueueOf, sinceLastSentMs } from "../../../src/adapters/transport/descriptors.ts";
+import { zeroCopySource } from "../../../src/adapters/same-machine/zero-copy-pipes.ts";
 import {
   BodySender,
-  PINNING_CONNECTIONS_MAX,
-  PinningResponses,
   TAIL_BYTES,
   write,
-} from "../../../src/adapters/transport/send-pinned.ts";
+  ZERO_COPY_CONNECTIONS_MAX,
+  ZeroCopyResponses,
+} from "../../../src/adapters/same-machine/zero-copy-send.ts";
+import { descriptorOf, limitSocketBuffer, sendQueueOf, sinceLastSentMs } from "../../../src/adapters/transport/descriptors.ts";
 import { makeCaCertificate, makeServerCertificate } from "../../../src/core/access/certificates.ts";
 import { newTlsKey, pemOf } from "../../../src/core/access/keys.ts";
 import { KIB, MIB } from "../../../src/core/limits.ts";
 import { until } from "../../support/patience.ts";
-import { CAN_PIN, cachedChunk, flipBit } from "../../support/pinning.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
+import { cachedChunk, flipBit, HAS_ZERO_COPY } from "../../support/zero-copy.ts";
 
 const BYTES = randomBytes(4 * MIB);
 const temporary = temporaryDirs();
 const CHUNK = cachedChunk(temporary(), BYTES);
-const pin = chunkPinner();
-/** A body has pinned pieces that end at these offsets, each after a few bytes that the runtime writes. */
+const zeroCopy = zeroCopySource();
+/** A body has zero-copy pieces that end at these offsets, each after a few bytes that the runtime writes. */
 const ENDS = [100, 40 * KIB, 2 * MIB, 4 * MIB - TAIL_BYTES - 5, 4 * MIB - 100, 4 * MIB];
 const WRITTEN_BYTES = 10;
 const REQUEST = "GET / HTTP/1.1\r\nhost: a\r\n\r\n";
@@ -45,8 +45,8 @@ async function served({ tls = undefined, unsentBytesMax = 0 } = {}) {
     for (const [index, end] of ENDS.entries()) {
       const start = ENDS[index - 1] ?? 0;
       await sender.sendCopy(BYTES.subarray(start, start + WRITTEN_BYTES));
-      const pinned = pin(CHUNK, start + WRITTEN_BYTES, end - 1);
-      await sender.sendPinned(pinned).finally(() => pinned.release());
+      const pages = zeroCopy(CHUNK, start + WRITTEN_BYTES, end - 1);
+      await sender.sendPages(pages).finally(() => pages.release());
     }
     await sender.finish();
     response.end();
@@ -64,27 +64,27 @@ async function served({ tls = undefined, unsentBytesMax = 0 } = {}) {
 
 /** Two more open responses than there are slots, whose clients do not read. The first ones have taken all slots. */
 async function crowded(request = REQUEST) {
-  const [pinning, responses, clients] = [new PinningResponses(() => () => ({ leftBytes: MIB })), [], []];
+  const [zeroCopyResponses, responses, clients] = [new ZeroCopyResponses(() => () => ({ leftBytes: MIB })), [], []];
   const server = createServer((_, response) => responses.push(response));
   await once(server.listen(0, "127.0.0.1"), "listening");
-  const pins = (at) => pinning.pinFor(responses[at])(CHUNK, 0, MIB);
-  for (let at = 0; at < PINNING_CONNECTIONS_MAX + 2; at += 1) {
+  const pagesFor = (at) => zeroCopyResponses.sourceFor(responses[at])(CHUNK, 0, MIB);
+  for (let at = 0; at < ZERO_COPY_CONNECTIONS_MAX + 2; at += 1) {
     clients.push(connect(server.address().port, "127.0.0.1").pause());
     clients[at].on("error", () => {}).write(request);
     await once(server, "request");
-    pins(at);
+    pagesFor(at);
   }
-  /** Moves the pinned bytes of the first response to its socket, where some of them stay. */
+  /** Moves the zero-copy bytes of the first response to its socket, where some of them stay. */
   const stall = async () => {
     const [response] = responses;
-    pins(0).leftBytes = 0;
+    pagesFor(0).leftBytes = 0;
     while (sendQueueOf(response.socket).queuedBytes < 256 * KIB) await write(response, BYTES.subarray(0, 64 * KIB));
   };
   const close = () => {
     for (const client of clients) client.destroy();
     server.close().closeAllConnections();
   };
-  return { pinning, responses, clients, pins, stall, [Symbol.dispose]: close };
+  return { zeroCopyResponses, responses, clients, pagesFor, stall, [Symbol.dispose]: close };
 }
 
 /** Reads one body from each of `count` responses. */
@@ -104,8 +104,8 @@ async function bodiesFrom(socket, count) {
   return Array.from({ length: count }, (_, at) => all.subarray(at * responseBytes + headBytes(), (at + 1) * responseBytes));
 }
 
-describe.if(CAN_PIN)("on Linux", () => {
-  test("a local connection with pinned bytes is not paced, and others keep the system's congestion control", async () => {
+describe.if(HAS_ZERO_COPY)("on Linux", () => {
+  test("a local connection with zero-copy bytes is not paced, and others keep the system's congestion control", async () => {
     using crowd = await crowded();
     const controlOf = ({ socket }) => {
       const name = Buffer.alloc(16);
@@ -149,15 +149,15 @@ describe.if(CAN_PIN)("on Linux", () => {
     client.destroy();
   });
 
-  test("only a limited number of connections may pin large chunks, and one that is done or closed makes room", async () => {
+  test("only a limited number of connections may hold pages, and one that is done or closed makes room", async () => {
     using crowd = await crowded();
-    const { pins, responses, clients } = crowd;
-    const refused = () => [...responses.keys()].filter((at) => pins(at) === undefined);
-    const lastTwo = [PINNING_CONNECTIONS_MAX, PINNING_CONNECTIONS_MAX + 1];
+    const { pagesFor, responses, clients } = crowd;
+    const refused = () => [...responses.keys()].filter((at) => pagesFor(at) === undefined);
+    const lastTwo = [ZERO_COPY_CONNECTIONS_MAX, ZERO_COPY_CONNECTIONS_MAX + 1];
     expect([refused(), refused()]).toEqual([lastTwo, lastTwo]);
-    expect(crowd.pinning.pinFor(responses[0])(CHUNK, 0, MIB - 1)).toBeUndefined();
+    expect(crowd.zeroCopyResponses.sourceFor(responses[0])(CHUNK, 0, MIB - 1)).toBeUndefined();
     const closed = Promise.all(responses.slice(0, 2).map((response) => once(response, "close")));
-    pins(0).leftBytes = 0;
+    pagesFor(0).leftBytes = 0;
     responses[0].end();
     clients[1].destroy();
     await closed;
@@ -166,28 +166,28 @@ describe.if(CAN_PIN)("on Linux", () => {
 
   test("a response that has ended keeps its slot until its bytes have left the socket", async () => {
     using crowd = await crowded();
-    const { pins, responses, clients, stall } = crowd;
+    const { pagesFor, responses, clients, stall } = crowd;
     const closed = once(responses[0], "close");
     await stall();
     responses[0].end();
     await closed;
-    expect(pins(PINNING_CONNECTIONS_MAX)).toBeUndefined();
+    expect(pagesFor(ZERO_COPY_CONNECTIONS_MAX)).toBeUndefined();
     clients[0].resume();
-    await until(() => pins(PINNING_CONNECTIONS_MAX));
+    await until(() => pagesFor(ZERO_COPY_CONNECTIONS_MAX));
   });
 
   test("a slow reader frees its slot once only copied bytes are left in its socket", async () => {
     using crowd = await crowded();
-    const { pins, responses, clients, stall } = crowd;
+    const { pagesFor, responses, clients, stall } = crowd;
     await stall();
-    expect(pins(PINNING_CONNECTIONS_MAX)).toBeUndefined();
+    expect(pagesFor(ZERO_COPY_CONNECTIONS_MAX)).toBeUndefined();
     const { socket } = responses[0];
     const { acknowledgedBytes, queuedBytes } = sendQueueOf(socket);
     responses[0].write(Buffer.alloc(64 * MIB));
     const [client] = clients;
     client.on("data", () => client.bytesRead > acknowledgedBytes + queuedBytes + MIB && client.pause()).resume();
     await until(() => client.isPaused() && sinceLastSentMs(socket) > 100);
-    expect([sendQueueOf(socket).queuedBytes > 0, pins(PINNING_CONNECTIONS_MAX) !== undefined]).toEqual([true, true]);
+    expect([sendQueueOf(socket).queuedBytes > 0, pagesFor(ZERO_COPY_CONNECTIONS_MAX) !== undefined]).toEqual([true, true]);
   });
 
   test.each(["reads on", "leaves"])("only a response that closes its connection waits until the client %s", async (what) => {
@@ -195,13 +195,13 @@ describe.if(CAN_PIN)("on Linux", () => {
     const timers = { after: (_, wake) => pauses.push(wake) };
     using kept = await crowded();
     await kept.stall();
-    void kept.pinning.beforeEnd(kept.responses[0], timers);
+    void kept.zeroCopyResponses.beforeEnd(kept.responses[0], timers);
     expect(pauses).toEqual([]);
 
     using closing = await crowded(REQUEST.replace("host", "connection: close\r\nhost"));
     await closing.stall();
     let hasEnded = false;
-    void closing.pinning.beforeEnd(closing.responses[0], timers).then(() => (hasEnded = true));
+    void closing.zeroCopyResponses.beforeEnd(closing.responses[0], timers).then(() => (hasEnded = true));
     expect(pauses).toHaveLength(1);
     closing.clients[0][what === "leaves" ? "destroy" : "resume"]();
     await until(() => {
@@ -236,7 +236,7 @@ describe.if(CAN_PIN)("on Linux", () => {
     client.on("error", () => {}).write(REQUEST);
     const [{ socket }, response] = await once(server, "request");
     const sender = new BodySender(response.writeHead(200, { "content-length": MIB }), MIB, () => {});
-    await sender.sendPinned(pin(chunk, 0, MIB - 1));
+    await sender.sendPages(zeroCopy(chunk, 0, MIB - 1));
     const finished = sender.finish().then(
       () => "complete",
       () => "cut off",
@@ -267,9 +267,9 @@ describe.if(CAN_PIN)("on Linux", () => {
     const [{ socket }, response] = await once(server, "request");
     const sender = new BodySender(response.writeHead(200, { "content-length": 4 * MIB }), 4 * MIB, () => {});
     for (const at of [0, 1, 2, 3]) {
-      const pinned = pin(CHUNK, 0, MIB - 1);
-      const files = Object.assign(pinned.takeFiles(), { haveChanged: () => checks.push(at) < 0 });
-      await sender.sendPinned(Object.assign(pinned, { takeFiles: () => files }));
+      const pages = zeroCopy(CHUNK, 0, MIB - 1);
+      const files = Object.assign(pages.takeFiles(), { haveChanged: () => checks.push(at) < 0 });
+      await sender.sendPages(Object.assign(pages, { takeFiles: () => files }));
       await until(() => sendQueueOf(socket).queuedBytes === 0);
     }
     expect(checks).toEqual([0, 1]);

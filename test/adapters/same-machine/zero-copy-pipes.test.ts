@@ -2,24 +2,24 @@
 import { describe, expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { closeSync, constants, openSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, utimesSync } from "node:fs";
-import { chunkPinner, FILES_MAX, PIPES_MAX } from "../../../src/adapters/storage/files/pinned-read.ts";
+import { FILES_MAX, PIPES_MAX, zeroCopySource } from "../../../src/adapters/same-machine/zero-copy-pipes.ts";
 import { MIB } from "../../../src/core/limits.ts";
 import { evictFromCache } from "../../../src/tools/bench/machine.ts";
-import { CAN_PIN, cachedChunk, flipBit, openCount } from "../../support/pinning.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
+import { cachedChunk, flipBit, HAS_ZERO_COPY, openCount } from "../../support/zero-copy.ts";
 
 const temporary = temporaryDirs();
 const BYTES = randomBytes(4 * MIB);
 const LAST = BYTES.length - 1;
-const pin = chunkPinner();
-const restOf = (pinned) => {
-  const rest = Buffer.from(pinned.copyTo(new Uint8Array(BYTES.length + 1)));
-  pinned.release();
+const zeroCopy = zeroCopySource();
+const restOf = (pages) => {
+  const rest = Buffer.from(pages.copyTo(new Uint8Array(BYTES.length + 1)));
+  pages.release();
   return rest;
 };
 
-describe.if(CAN_PIN)("on Linux", () => {
-  test.each([1, 2, 8])("a chunk in %i files is pinned whole or in part, and leaves no descriptor and no mapping", (count) => {
+describe.if(HAS_ZERO_COPY)("on Linux", () => {
+  test.each([1, 2, 8])("a chunk in %i files is piped whole or in part, and leaves no descriptor and no mapping", (count) => {
     const [directory, pipes] = [temporary(), openCount("pipe")];
     const chunk = cachedChunk(directory, BYTES, count);
     for (const [start, end] of [
@@ -29,16 +29,16 @@ describe.if(CAN_PIN)("on Linux", () => {
       [3 * MIB + 4097, LAST],
       [0, 0],
     ]) {
-      const pinned = pin(chunk, start, end);
-      expect(pinned.leftBytes).toBe(end + 1 - start);
+      const pages = zeroCopy(chunk, start, end);
+      expect(pages.leftBytes).toBe(end + 1 - start);
       expect(readFileSync("/proc/self/maps", "utf8")).not.toContain(directory);
-      const first = Buffer.from(pinned.copyTo(new Uint8Array(MIB)));
-      expect(Buffer.concat([first, restOf(pinned)]).equals(BYTES.subarray(start, end + 1))).toBe(true);
-      expect([pinned.leftBytes, openCount("pipe")]).toEqual([0, pipes]);
+      const first = Buffer.from(pages.copyTo(new Uint8Array(MIB)));
+      expect(Buffer.concat([first, restOf(pages)]).equals(BYTES.subarray(start, end + 1))).toBe(true);
+      expect([pages.leftBytes, openCount("pipe")]).toEqual([0, pipes]);
     }
   });
 
-  test("sections in the middle of a shard are pinned without the rest of it", () => {
+  test("sections in the middle of a shard are piped without the rest of it", () => {
     const sections = BYTES.subarray(MIB, 3 * MIB);
     const cached = {
       ...cachedChunk(temporary(), BYTES),
@@ -46,48 +46,48 @@ describe.if(CAN_PIN)("on Linux", () => {
       sizeBytes: 2 * MIB,
       isIntact: (found) => sections.equals(found),
     };
-    expect(restOf(pin(cached, 5, 2 * MIB - 2)).equals(sections.subarray(5, -1))).toBe(true);
+    expect(restOf(zeroCopy(cached, 5, 2 * MIB - 2)).equals(sections.subarray(5, -1))).toBe(true);
   });
 
   test("a copy may end within a page, but a shard may not, because the next one could not be mapped behind it", () => {
     const bytes = BYTES.subarray(0, 300_002);
-    expect(restOf(pin(cachedChunk(temporary(), bytes), 0, 300_001)).equals(bytes)).toBe(true);
-    expect(pin(cachedChunk(temporary(), bytes, 2), 0, 300_001)).toBeUndefined();
+    expect(restOf(zeroCopy(cachedChunk(temporary(), bytes), 0, 300_001)).equals(bytes)).toBe(true);
+    expect(zeroCopy(cachedChunk(temporary(), bytes, 2), 0, 300_001)).toBeUndefined();
   });
 
-  test.each([1, 2])("a chunk in %i files with a flipped bit is not pinned, nor is a range of it", (count) => {
+  test.each([1, 2])("a chunk in %i files with a flipped bit is not piped, nor is a range of it", (count) => {
     const [chunk, pipes] = [cachedChunk(temporary(), BYTES, count), openCount("pipe")];
     flipBit(chunk.files.at(-1).path, MIB);
-    expect([pin(chunk, 0, LAST), pin(chunk, 0, 99), openCount("pipe")]).toEqual([undefined, undefined, pipes]);
+    expect([zeroCopy(chunk, 0, LAST), zeroCopy(chunk, 0, 99), openCount("pipe")]).toEqual([undefined, undefined, pipes]);
   });
 
-  test("a file that is short or missing is not pinned", () => {
+  test("a file that is short or missing is not piped", () => {
     const [chunk, pipes] = [cachedChunk(temporary(), BYTES), openCount("pipe")];
     for (const sizeBytes of [LAST, MIB, 0]) {
       truncateSync(chunk.files[0].path, sizeBytes);
-      expect(pin(chunk, 0, LAST)).toBeUndefined();
+      expect(zeroCopy(chunk, 0, LAST)).toBeUndefined();
     }
     rmSync(chunk.files[0].path);
-    expect([pin(chunk, 0, LAST), openCount("pipe")]).toEqual([undefined, pipes]);
+    expect([zeroCopy(chunk, 0, LAST), openCount("pipe")]).toEqual([undefined, pipes]);
   });
 
   test("a file that is open for writing is not mapped, because it could shrink meanwhile", () => {
     const chunk = cachedChunk(temporary(), BYTES);
     const writer = openSync(chunk.files[0].path, "r+");
-    expect(pin(chunk, 0, LAST)).toBeUndefined();
+    expect(zeroCopy(chunk, 0, LAST)).toBeUndefined();
     closeSync(writer);
-    expect(restOf(pin(chunk, 0, LAST)).equals(BYTES)).toBe(true);
+    expect(restOf(zeroCopy(chunk, 0, LAST)).equals(BYTES)).toBe(true);
   });
 
-  test("pinning neither loads evicted bytes nor updates the access time", () => {
+  test("zero copy neither loads evicted bytes nor updates the access time", () => {
     const directory = temporary();
     const chunk = cachedChunk(directory, BYTES);
     utimesSync(chunk.files[0].path, 1, 1);
-    pin(chunk, 0, LAST).release();
+    zeroCopy(chunk, 0, LAST).release();
     expect(statSync(chunk.files[0].path).atimeMs).toBe(1000);
     evictFromCache(directory);
     const { fsRead } = process.resourceUsage();
-    expect([pin(chunk, 0, LAST), process.resourceUsage().fsRead]).toEqual([undefined, fsRead]);
+    expect([zeroCopy(chunk, 0, LAST), process.resourceUsage().fsRead]).toEqual([undefined, fsRead]);
   });
 
   test.each([
@@ -106,43 +106,43 @@ describe.if(CAN_PIN)("on Linux", () => {
         return path;
       },
     };
-    const pinned = pin({ ...chunk, files: chunk.files.with(3, evicting) }, start, end);
+    const pages = zeroCopy({ ...chunk, files: chunk.files.with(3, evicting) }, start, end);
     expect(process.resourceUsage().fsRead).toBe(readsBefore);
-    expect(restOf(pinned).equals(BYTES.subarray(start, end + 1))).toBe(true);
+    expect(restOf(pages).equals(BYTES.subarray(start, end + 1))).toBe(true);
   });
 
-  test("pinned bytes outlast an eviction and the deletion of their file", () => {
+  test("zero-copy bytes outlast an eviction and the deletion of their file", () => {
     const directory = temporary();
-    const pinned = pin(cachedChunk(directory, BYTES), 0, LAST);
+    const pages = zeroCopy(cachedChunk(directory, BYTES), 0, LAST);
     evictFromCache(directory);
     rmSync(directory, { recursive: true });
-    expect(restOf(pinned).equals(BYTES)).toBe(true);
+    expect(restOf(pages).equals(BYTES)).toBe(true);
   });
 
   test("files that were taken stay open after the release, but only a limited number, and without their leases", () => {
-    const pin = chunkPinner();
+    const zeroCopy = zeroCopySource();
     const chunk = cachedChunk(temporary(), BYTES.subarray(0, MIB), 8);
     const before = readdirSync("/proc/self/fd").length;
     const taken = Array.from({ length: FILES_MAX / 8 }, () => {
-      const pinned = pin(chunk, 0, MIB - 1);
-      const files = pinned.takeFiles();
-      pinned.release();
+      const pages = zeroCopy(chunk, 0, MIB - 1);
+      const files = pages.takeFiles();
+      pages.release();
       return files;
     });
-    expect(pin(chunk, 0, MIB - 1)).toBeUndefined();
+    expect(zeroCopy(chunk, 0, MIB - 1)).toBeUndefined();
     expect(() => closeSync(openSync(chunk.files[0].path, constants.O_WRONLY | constants.O_NONBLOCK))).not.toThrow();
     for (const files of taken) files.close();
-    pin(chunk, 0, MIB - 1).release();
+    zeroCopy(chunk, 0, MIB - 1).release();
     expect(readdirSync("/proc/self/fd").length).toBeLessThanOrEqual(before);
   });
 
   test.each([1, 2, 8])("%i gateways share a limited number of pipes, and released ones make room", (gatewayCount) => {
-    const pin = chunkPinner(gatewayCount);
+    const zeroCopy = zeroCopySource(gatewayCount);
     const [chunk, pipes] = [cachedChunk(temporary(), BYTES), openCount("pipe")];
-    const all = Array.from({ length: PIPES_MAX / 4 + 2 }, () => pin(chunk, 0, LAST)).filter(Boolean);
+    const all = Array.from({ length: PIPES_MAX / 4 + 2 }, () => zeroCopy(chunk, 0, LAST)).filter(Boolean);
     const usedCount = openCount("pipe") - pipes;
-    for (const pinned of all) pinned.release();
+    for (const pages of all) pages.release();
     expect([usedCount, openCount("pipe")]).toEqual([PIPES_MAX / gatewayCount, pipes]);
-    expect(restOf(pin(chunk, 0, LAST)).equals(BYTES)).toBe(true);
+    expect(restOf(zeroCopy(chunk, 0, LAST)).equals(BYTES)).toBe(true);
   });
 });

@@ -1,12 +1,11 @@
 /** Which transfers of a DataNode bypass the socket. The server only notes what it is asked, and names a file if it may. */
 import { expect, test } from "bun:test";
-import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
-import { ACCEPT_CACHED_HEADER, chunkTarget, FILE_STATUS } from "../../../../src/adapters/transport/http/bulk-wire.ts";
-import { localShardConnections } from "../../../../src/adapters/transport/http/local-shards.ts";
-import { SHARED_HEADER } from "../../../../src/adapters/transport/http/shared-bodies.ts";
-import { openLink } from "../../../../src/adapters/transport/links.ts";
-import { newBytes } from "../../../../src/core/base/memory/buffer-pool.ts";
-import { KIB } from "../../../../src/core/limits.ts";
+import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
+import { dataNodeConnections } from "../../../src/adapters/same-machine/choose-routes.ts";
+import { ACCEPT_CACHED_HEADER, chunkTarget, FILE_STATUS, SHARED_HEADER } from "../../../src/adapters/transport/http/bulk-wire.ts";
+import { openLink } from "../../../src/adapters/transport/links.ts";
+import { newBytes } from "../../../src/core/base/memory/buffer-pool.ts";
+import { KIB } from "../../../src/core/limits.ts";
 
 const CHUNK = "0123456789abcdef-0";
 const SHARD = `${CHUNK}-${"a".repeat(32)}-${"b".repeat(16)}`;
@@ -34,7 +33,7 @@ test.if(process.platform === "linux").each([
     },
   });
   const http = `127.0.0.1:${server.port}`;
-  const connections = localShardConnections({ http: ownHttp || http, dataDir }, realRuntime("quiet").timers, readCached);
+  const connections = dataNodeConnections({ http: ownHttp || http, dataDir }, realRuntime("quiet").timers, readCached);
   const routeOf = async (body?: Uint8Array): Promise<string> => {
     const request = { target: chunkTarget(name), headers: "", body };
     const reply = await connections.send(openLink(http), request, (_, size) => newBytes(size), new AbortController().signal);
