@@ -72,7 +72,7 @@ export function parseOptions(typed: TypedOptions): BucketOptions {
 }
 
 /** MinIO takes 0 for no quota, so it is not clear what somebody means by it. A stored quota of 0 stays in force. */
-export const ZERO_QUOTA = 'a quota of 0 would refuse every upload. For no quota, write "none"';
+const ZERO_QUOTA = 'a quota of 0 would refuse every upload. For no quota, write "none"';
 
 /** Null stands for no quota. @throws QdfsError BAD_USAGE */
 export function parseQuota(typed: string): number | null {

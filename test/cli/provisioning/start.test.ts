@@ -225,3 +225,18 @@ test("a machine waits for the root key, and a user that a start creates again ha
   for (const user of [WITH_BERT, `${WITH_BERT}absent = true`, WITH_BERT]) await store.start(bucket + user);
   expect(await store.status(BERT, "PUT", "/abc/a")).toBe(200);
 });
+
+test("a quota of 0, which an export may have, does not end the start of a new store", async () => {
+  await using store = await startProvisioned();
+  expect(await store.start(file("0B"))).toContain("the bucket abc cannot grow");
+  await using copy = await startProvisioned();
+  await copy.start(file(await quotaOf(store)));
+  expect(await quotaOf(copy)).toBe(await quotaOf(store));
+});
+
+test.each(["*", "/", "/*", "s3://"])("the grant %j opens no bucket", async (grant) => {
+  await using store = await startProvisioned();
+  await store.start(file());
+  await store.start(file("1GiB", `${WITH_BERT}read = ["${grant}"]`));
+  expect(await store.status(BERT, "GET", "/abc")).toBe(403);
+});
