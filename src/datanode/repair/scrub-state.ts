@@ -25,6 +25,9 @@ export interface ScrubState {
   readonly throughRow: number;
   /** The last chunk or shard that was read. */
   afterChunk: ChunkId;
+  /** The most that the node has stored during this pass, without its shards and in them. */
+  peakBytes?: number;
+  peakShardBytes?: number;
   /** Counts what was read so far. */
   bytes: number;
   files: number;
@@ -49,6 +52,7 @@ const Integer = v.pipe(v.number(), v.safeInteger());
 const StoredState = v.object({
   ...v.entriesFromList(["pass", "startedAtMs", "finishedAtMs", "afterRow", "throughRow"], Integer),
   ...v.entriesFromList(["bytes", "files", "contents", "chunks", "found", "repaired"], Integer),
+  ...v.entriesFromList(["peakBytes", "peakShardBytes"], v.exactOptional(Integer)),
   forced: v.boolean(),
   isChecked: v.exactOptional(v.boolean()),
   skipped: v.exactOptional(v.string()),

@@ -124,7 +124,19 @@ export class Scrub {
 
   /** The approximate number of bytes that the current pass will read in total. It also reads what is stored meanwhile. */
   get bytesTotal(): number {
-    return Math.max(this.#parts.store.usage().bytes, this.#state?.bytes ?? 0);
+    const { peakBytes, peakShardBytes } = this.#peaks();
+    return Math.max(peakBytes + peakShardBytes, this.#state?.bytes ?? 0);
+  }
+
+  /** What the pass has read may be deleted afterwards, or be cut into shards that it reads, too. So the current size is too low. */
+  #peaks(): { readonly peakBytes: number; readonly peakShardBytes: number } {
+    const { store } = this.#parts;
+    const { peakBytes = 0, peakShardBytes = 0 } = this.#state ?? {};
+    const shardBytes = store.shardUsage().sizeBytes;
+    return {
+      peakBytes: Math.max(peakBytes, store.usage().bytes - shardBytes),
+      peakShardBytes: Math.max(peakShardBytes, shardBytes),
+    };
   }
 
   /** The serial number of the first fault that this pass has found since the process started. */
@@ -252,6 +264,7 @@ export class Scrub {
       const beganMs = clock.monotonicMs();
       const before = state.bytes;
       this.#stripeBytes = 0;
+      Object.assign(state, this.#peaks());
       const over = await this.#read(state);
       this.#worker.advance(state.bytes - before);
       if (over && state.phase === "rows") state.phase = "chunks";

@@ -116,3 +116,17 @@ test("the total of a scrub includes what is stored after it has begun", async ()
   await cluster.until(client.put("/b/g", someBytes(FILE_BYTES, 2)));
   expect(pass.bytesTotal - beforeBytes).toBeGreaterThanOrEqual(FILE_BYTES / 2);
 });
+
+test("the total of a scrub keeps what was deleted after it has begun, because it may have been read", async () => {
+  await start();
+  const { scrub: pass } = cluster.member(1).node.repairs;
+  await cluster.until(client.remove("/b/f"));
+  pass.force();
+  cluster.runtime.advance(1);
+  const beforeBytes = pass.bytesTotal;
+  await cluster.until(client.purge("/", { trash: true }));
+  expect(shardsAt(1)).toEqual([]);
+  expect(pass.bytesTotal).toBeGreaterThanOrEqual(beforeBytes);
+  pass.force();
+  expect(pass.bytesTotal).toBeLessThan(beforeBytes - FILE_BYTES / 4);
+});
