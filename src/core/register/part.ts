@@ -5,7 +5,7 @@
  */
 import { HEADERS_BYTES_MAX } from "../limits.ts";
 import { headCodec } from "../wire/codec.ts";
-import type { Version } from "../wire/generated/messages.ts";
+import type { Head, Version } from "../wire/generated/messages.ts";
 import { headAlone } from "./head.ts";
 import { headerBytes } from "./sealed.ts";
 
@@ -28,4 +28,9 @@ export function descriptionIn({ headers }: Version): Uint8Array | undefined {
 /** Whether the bytes of this part are the content of its register. */
 export function isInlinePart({ sizeBytes, extents }: Version): boolean {
   return sizeBytes > 0 && extents.length === 0;
+}
+
+/** The bytes that a live part keeps in its register instead of in chunks. */
+export function inlineBytesOf({ current }: Head): number {
+  return current.tombstone || descriptionIn(current) === undefined ? 0 : current.sizeBytes;
 }

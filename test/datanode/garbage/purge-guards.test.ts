@@ -14,6 +14,7 @@ import { RecentPuts } from "../../../src/datanode/garbage/chunks/recent-puts.ts"
 import { NoTrashCollector } from "../../../src/datanode/garbage/expiry/no-trash-collector.ts";
 import { Purge } from "../../../src/datanode/garbage/expiry/purge.ts";
 import { TombstoneCollector } from "../../../src/datanode/garbage/expiry/tombstone-collector.ts";
+import { ROUND_INTERVAL_MS_MAX } from "../../../src/datanode/garbage/scheduling.ts";
 import { codeFrom } from "../../support/refusal.ts";
 import { collectingCluster, HOUR_MS, interrupt, newChunk, SMALL, VERSIONED } from "./collecting-cluster.ts";
 
@@ -163,6 +164,20 @@ test("a purge that aborts no upload reports the inline parts of an open one, and
   await until(client.uploads.abort(upload));
   const aborted = await until(client.purge("/b", ALL));
   expect([open.unfinishedBytes, keptBytes, aborted.unfinishedBytes, content()]).toEqual([7, 7, 0, 0]);
+});
+
+test("the reclaimable space has the inline parts of an open upload, as a purge counts them", async () => {
+  const { cluster, client, until } = await collectingCluster();
+  const reported = async () => {
+    cluster.runtime.advance(ROUND_INTERVAL_MS_MAX + 2_000);
+    return (await until(client.usage("/", { reclaimable: true }))).reclaimable.find(({ why }) => why === "unfinished-uploads");
+  };
+  const upload = await until(client.uploads.begin("/b/f", {}, ""));
+  await until(client.uploads.put(upload, 1, new Uint8Array(7).fill(1), { headers: () => ({}) }));
+  expect(await reported()).toMatchObject({ count: 1, sizeBytes: 7 });
+  await until(client.uploads.abort(upload));
+  await until(client.purge("/b", ALL));
+  expect(await reported()).toMatchObject({ count: 0, sizeBytes: 0 });
 });
 
 test("a dry run does not even remove a part whose upload has ended", async () => {

@@ -40,7 +40,7 @@ export class DuCommand extends ClientCommand {
       bucket with versioning or --keep. "moved" is the size of the versions that moved files have left at their old names. These
       versions share their data with the new names.
 
-      --reclaimable also shows what will be deleted, and when: old versions and the trash. For /, it adds the chunks of
+      --reclaimable also shows what will be deleted, and when: old versions and the trash. For /, it adds
       unfinished uploads, and unreferenced chunks. DataNodes count those two in the background, so the figures can be a few
       minutes old. An unfinished upload keeps its chunks for 7 days, so that the same put can resume it. Files can share chunks,
       so less space may be freed than the sizes say. \`qdfs purge\` frees the space immediately.

@@ -12,6 +12,8 @@ import { orphanAgeMs } from "../../../core/cluster/retention/retention.ts";
 import type { ChunkRow, NodeStore } from "../../../core/datanode-ports.ts";
 import { GARBAGE_OWNERS_PER_SEC } from "../../../core/limits.ts";
 import type { Runtime } from "../../../core/ports.ts";
+import { inlineBytesOf } from "../../../core/register/part.ts";
+import { readableHead } from "../../../core/wire/codec.ts";
 import type { Head } from "../../../core/wire/generated/messages.ts";
 import { Backlog } from "../../../core/workers/backlog.ts";
 import { forEachInBatches } from "../../../core/workers/batches.ts";
@@ -23,6 +25,7 @@ import type { ChunkStore } from "../../chunks/chunk-store.ts";
 import type { Alarms } from "../../health/alarms.ts";
 import type { AdoptedMap } from "../../membership/adopted-map.ts";
 import type { Replica } from "../../replica/replica.ts";
+import { pathPages } from "../../replica/store-pages.ts";
 import { collectorShare, ROUND_INTERVAL_MS_MAX, roundIntervalMs } from "../scheduling.ts";
 import { type Orphan, OrphanList, type OwnedUploads, RELEASED, SUSPECTED } from "./orphan-list.ts";
 import { type OwnedRows, uploadOf } from "./owned-rows.ts";
@@ -223,6 +226,10 @@ export class OrphanWatch {
       const { value: suspects } = await scan.pages.next();
       if (this.worker.isStopped) return;
       if (suspects === undefined) {
+        const inline = await this.#inlineParts();
+        if (this.worker.isStopped) return;
+        scan.progress.unfinished.chunks += inline.count;
+        scan.progress.unfinished.sizeBytes += inline.sizeBytes;
         scan.endedMs = this.#nowMs;
         scan.progress.endedAtMs = this.#parts.runtime.clock.wallMs();
         this.unfinished = scan.progress.unfinished;
@@ -232,6 +239,22 @@ export class OrphanWatch {
       await this.#list.written();
       await this.#spend(scan.progress, PAGE_COST);
     }
+  }
+
+  /** The small parts of multipart uploads have no chunks. */
+  async #inlineParts(): Promise<{ readonly count: number; readonly sizeBytes: number }> {
+    const { maps, store } = this.#parts;
+    const found = { count: 0, sizeBytes: 0 };
+    for await (const names of pathPages(this.#parts, { prefix: "part ", isStopped: () => this.worker.isStopped }))
+      for (const name of names) {
+        await this.worker.yieldIfDue();
+        const stored = this.worker.isStopped || maps.numberOf(name) === undefined ? undefined : store.register(name);
+        const head = stored && readableHead(stored.head);
+        const sizeBytes = head ? inlineBytesOf(head) : 0;
+        if (sizeBytes > 0) found.count += 1;
+        found.sizeBytes += sizeBytes;
+      }
+    return found;
   }
 
   #noteScanned({ unfinished }: ScanProgress, { owner, rows, state }: SuspectRows): void {

@@ -20,7 +20,7 @@ import { orphanAgeMs } from "../../../core/cluster/retention/retention.ts";
 import { OPERATION_BUDGET_MS } from "../../../core/limits.ts";
 import { archivedAt, archivedCount, hasStayedOld, isArchived, newestArchived } from "../../../core/register/archived.ts";
 import { isLive } from "../../../core/register/head.ts";
-import { descriptionIn } from "../../../core/register/part.ts";
+import { inlineBytesOf } from "../../../core/register/part.ts";
 import { readableHead } from "../../../core/wire/codec.ts";
 import type { Head, Version } from "../../../core/wire/generated/messages.ts";
 import { NOTHING_PURGED, type PurgeCounts, type PurgeScope } from "../../../core/wire/purge.ts";
@@ -218,7 +218,7 @@ export class Purge {
   async #purgePart(part: Path, head: Head): Promise<void> {
     const { coordinator, maps } = this.#parts;
     const { uploads, dryRun } = this.#scope;
-    const inlineBytes = descriptionIn(head.current) === undefined ? 0 : head.current.sizeBytes;
+    const inlineBytes = inlineBytesOf(head);
     if (!isLive(head) || (!uploads && inlineBytes === 0)) return;
     const upload = await coordinator.settledHead(uploadOfPart(part), "settle");
     if (isLive(upload)) {
