@@ -15,11 +15,20 @@ const MANAGING = JSON.stringify({ Statement: { Effect: "Allow", Action: "admin:*
 beforeAll(async () => {
   served = await SharedConsole.start("open");
   for (const bucket of ["team", "logs", "site"]) await served.buckets.create(bucket, "test");
-  for (const path of ["/team/report.pdf", "/team/both", "/team/both/x", "/team//odd/x", "/logs/logs/a", "/logs/a*b"])
+  for (const path of [
+    "/team/report.pdf",
+    "/team/plan.pdf",
+    "/team/both",
+    "/team/both/x",
+    "/team//odd/x",
+    "/logs/logs/a",
+    "/logs/a*b",
+  ])
     await served.s3.client.put(path, Buffer.from("x"));
   await served.changeUsers(
     userWith("anna", allow(["PutObject"], ["team/inbox/*"])),
     attachGrant({ user: "anna" }, { path: "/team/old/*.txt/", level: "read" }),
+    attachGrant({ user: "anna" }, { path: "/team/plan.pdf/", level: "read" }),
     userWith("chief"),
     changes.putPolicy("managing", MANAGING),
     changes.addToGroup("admins", ["chief"]),
@@ -56,6 +65,7 @@ test("a folder is shared only if it can be one, or if it exists", async () => {
     "/team/both/": "",
     "/team//odd/": "",
     "/team/later/": "",
+    "/team/plan.pdf/": "no folder has exactly this name",
     "/team/old/*.txt/": "no folder has exactly this name",
   });
 });

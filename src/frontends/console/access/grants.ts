@@ -1,7 +1,6 @@
 /** The web console's API calls that give users, groups and service accounts access to a bucket or a folder. */
 
 import { ignoreFailure } from "../../../core/base/errors.ts";
-import { likelyMistake } from "../../../core/base/typed-path.ts";
 import { ABILITIES, type Ability, type FolderGrant, type Reach, reachBy, reachesAnything } from "../../../core/views/reach.ts";
 import { type Audience, audienceOf } from "../../iam/bucket-access.ts";
 import type { AnyCaller } from "../../iam/effective-grants.ts";
@@ -14,7 +13,7 @@ import { text } from "../buckets/query.ts";
 import type { GranteeAccess, SavedGrant } from "../models/grant-model.ts";
 import { type ConsoleRequest, notManager } from "../requests/call.ts";
 import { fieldError, fieldsIn } from "../requests/fields.ts";
-import { isInUse } from "../requests/mistyped.ts";
+import { folderMistake } from "../requests/mistyped.ts";
 import { setGrant, setGrantOfKey, wantedGrant } from "./grant-changes.ts";
 import { changeUsers } from "./users.ts";
 
@@ -44,8 +43,7 @@ export async function listGrants(request: ConsoleRequest, owner: Owner): Promise
     const caller = callerOf(audience, kind, name);
     if (caller === undefined)
       return kind === "key" ? "the key has expired, or it or its user is disabled" : `the ${kind} is disabled`;
-    if (likelyMistake(path) !== undefined && (await isInUse(request, path).catch(ignoreFailure)) === false)
-      return "no folder has exactly this name";
+    if ((await folderMistake(request, path).catch(ignoreFailure)) !== undefined) return "no folder has exactly this name";
     return await obstacleAt(place, caller, GRANTED[level] ?? []);
   };
   const checked: GranteeAccess[] = [];
