@@ -2,7 +2,9 @@
 import { ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
 import { ROOT } from "../../../core/base/path.ts";
 import { markerOf, unmarked } from "../../../core/base/register-name.ts";
+import { inlineLimitOf } from "../../../core/cluster/capacity/inline-limit.ts";
 import { isKeeping } from "../../../core/cluster/retention/mirror-keep.ts";
+import type { NodeStatus } from "../../../core/wire/generated/messages.ts";
 import { bucketOf } from "../../buckets/bucket-name.ts";
 import { unfinishedUploadBytes, usageOf } from "../../buckets/usage.ts";
 import type { FreedSpace, Space, StoreSpace, UploadSpace } from "../models/admin-model.ts";
@@ -12,6 +14,8 @@ import { type Need, onFolder, onObject } from "../requests/needs.ts";
 
 /** How many deleted buckets are named. The totals include all. */
 const DELETED_BUCKETS_MAX = 100;
+/** The most chunks, by estimate, that a DataNode scans only because a page is open. Tests lower it. */
+export const UNASKED_SCAN = { rowsMax: 50_000 };
 
 /** A caller that may list all of a folder could add up its sizes itself. */
 export function toCount(folder: string): Need {
@@ -46,8 +50,15 @@ export async function spaceOf(request: ConsoleRequest, folder: string): Promise<
   return (await count().catch(ignoreFailure)) ?? { count: null };
 }
 
-/** This has a call of its own, because every DataNode scans its index of chunks for it. */
-export async function uploadSpace({ client }: ConsoleRequest, folder: string): Promise<UploadSpace> {
+/** Every DataNode scans its whole index of chunks for this. So a large store is counted only if the query has `anyway`. */
+export async function uploadSpace({ client, query }: ConsoleRequest, folder: string): Promise<UploadSpace> {
+  if (!query.has("anyway")) {
+    const { nodes } = await client.status({ eventual: true });
+    const isLarge = ({ files, usedBytes }: NodeStatus): boolean =>
+      Math.min(files + usedBytes / client.map.policy.chunkSizeBytes, usedBytes / inlineLimitOf(client.map)) >
+      UNASKED_SCAN.rowsMax;
+    if (nodes.some(isLarge)) return { sizeBytes: null, isSkipped: true };
+  }
   return { sizeBytes: await unfinishedUploadBytes(client, unmarked(folder)) };
 }
 

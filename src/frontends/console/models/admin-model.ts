@@ -39,6 +39,8 @@ export interface KeptSizes {
 /** The answer to `GET /api/upload-space`: what unfinished uploads take. Null if a DataNode cannot tell. */
 export interface UploadSpace {
   readonly sizeBytes: number | null;
+  /** The store is so large that it is counted only on request. */
+  readonly isSkipped?: true;
 }
 
 /** The answer to `GET /api/store-space`. */

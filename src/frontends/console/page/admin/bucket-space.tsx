@@ -72,9 +72,17 @@ export function SpaceSection({ bucket, onChange }: { readonly bucket: MeasuredBu
   );
 }
 
+interface Uploads extends QueryState<UploadSpace> {
+  /** Counts them although the store is large. */
+  readonly countAnyway: () => void;
+}
+
 /** Only operators can count unfinished uploads. For others, no request is sent. */
-function useUploads(path: string, isOperator: boolean): QueryState<UploadSpace> {
-  return useAnswer(path, async () => (isOperator ? await ask<UploadSpace>("upload-space", { path }) : { sizeBytes: null }));
+function useUploads(path: string, isOperator: boolean): Uploads {
+  const [wanted, setWanted] = useState("");
+  const query = { path, ...(wanted === path && { anyway: "" }) };
+  const count = async () => (isOperator ? await ask<UploadSpace>("upload-space", query) : { sizeBytes: null });
+  return { ...useAnswer(JSON.stringify(query), count), countAnyway: () => setWanted(path) };
 }
 
 /** The figures of the whole store, for operators. */
@@ -110,7 +118,7 @@ export function WholeStoreSpace() {
 interface SizesProps {
   readonly currentBytes: number;
   readonly kept: KeptSizes | undefined;
-  readonly uploads: Reading<UploadSpace> | undefined;
+  readonly uploads: Uploads | undefined;
 }
 
 function Sizes({ currentBytes, kept, uploads }: SizesProps) {
@@ -122,6 +130,13 @@ function Sizes({ currentBytes, kept, uploads }: SizesProps) {
         {kept && <Size label="Trash">{formatSize(kept.trashBytes)}</Size>}
         {uploads && <Size label="Unfinished uploads">{formatUploads(uploads)}</Size>}
       </dl>
+      {uploads?.answer?.isSkipped && (
+        <p>
+          <button type="button" onClick={uploads.countAnyway}>
+            Count unfinished uploads
+          </button>
+        </p>
+      )}
       {kept?.movedBytes ? (
         <p class="soft">The old names of moved files also keep {formatSize(kept.movedBytes)}, shared with their new names.</p>
       ) : null}

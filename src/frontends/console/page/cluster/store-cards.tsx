@@ -34,7 +34,7 @@ export function StoreCards({ status }: Props) {
 }
 
 /** Asks again when the status, which comes every second, shows that the store has changed. */
-function useCount<Answer>({ stored, capacity }: Status, call: string, query?: Query): Reading<Answer> {
+function useCount<Answer>({ stored, capacity }: Status, call: string, query?: Query, againMs = AGAIN_MS): Reading<Answer> {
   const state = JSON.stringify([stored, formatSize(capacity?.usedBytes ?? 0)]);
   const last = useRef<{ readonly state: string; readonly dueMs: number } | undefined>(undefined);
   const reading = useAnswer(call, async () => {
@@ -45,7 +45,7 @@ function useCount<Answer>({ stored, capacity }: Status, call: string, query?: Qu
   });
   useEffect(() => {
     if (last.current === undefined || Date.now() < last.current.dueMs) return;
-    if (last.current.state === state && Date.now() < reading.atMs + AGAIN_MS) return;
+    if (last.current.state === state && Date.now() < reading.atMs + againMs) return;
     last.current = undefined;
     reading.again();
   }, [stored]);
@@ -132,7 +132,8 @@ function PublicBuckets({ status }: Props) {
 
 function Reclaimable({ status }: Props) {
   const space = useCount<StoreSpace>(status, "store-space");
-  const uploads = useCount<UploadSpace>(status, "upload-space", { path: "/" });
+  // This count reads every disk, so it leaves a resting store alone.
+  const uploads = useCount<UploadSpace>(status, "upload-space", { path: "/" }, Number.POSITIVE_INFINITY);
   const list = ({ sizes }: StoreSpace) => {
     if (sizes === null) return <Remark>The store cannot be counted at the moment, or not with your token.</Remark>;
     const uploadBytes = uploads.answer?.sizeBytes ?? 0;
