@@ -24,6 +24,10 @@ test.if(WITH_MACHINES)("status and doctor name disks and a dead machine, and com
   expect((await node1.rows(["drain", `node3:${disk}/`, "--dry-run"]))[0].node).toBe(id);
   expect((await node1.run(["drain", disk, "--dry-run"])).stderr).toContain("give its machine, too");
   expect(await node1.rows(["scrub", "--node", "node2", "--show"])).toHaveLength(4);
+  for (const command of [["scrub", "--show"], ["events"], ["drain", id, "--dry-run"], ["repair", "--node", id]])
+    expect(await node1.ok(command)).toContain(`${id} (node3:${disk})`);
+  for (const command of [["stat"], ["repair"], ["explain", "get"], ["explain", "put"]])
+    expect(await node1.ok([...command, "/docs/large"])).toMatch(/dn-\d+ \(node\d:\//);
 
   const [{ token }] = await node1.rows(["token", "create", "--role", "reader", "--prefix", "/docs", "--name", "guest"]);
   for (const command of ["status", "nodes", "doctor"]) {
@@ -31,6 +35,8 @@ test.if(WITH_MACHINES)("status and doctor name disks and a dead machine, and com
     expect(stdout.toString()).toContain(id);
     expect(stdout.toString()).not.toContain(network.mount);
   }
+  for (const command of [["stat"], ["explain", "get"]])
+    expect(await node1.ok([...command, "/docs/large", "--supernode", token])).not.toContain(network.mount);
 
   await node3.crash();
   const isNoticed = async () => {

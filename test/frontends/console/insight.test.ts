@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { MIB } from "../../../src/core/limits.ts";
+import { UNASKED_SCAN } from "../../../src/frontends/console/buckets/space.ts";
 import { bytesOf, until } from "../../support/harness.ts";
 import { ROOT_KEY, SharedConsole, type Visitor } from "./shared-console.ts";
 
@@ -35,6 +36,7 @@ test("an explained put writes nothing", async () => {
   const { json } = await root.call("GET explain", { path, put: "" });
   expect(json).toMatchObject({ failure: "", hasQuorum: true, replicas: [{ node: "dn-1", words: "answers" }] });
   expect(await served.s3.client.head(path)).toBeUndefined();
+  expect(json.steps.join(" ")).toContain(`:${join(served.s3.root, "dn1")})`);
 });
 
 test("the pages of a DataNode's files have each file once, and as many as its count", async () => {
@@ -67,4 +69,16 @@ test.each([
   expect([await counted(`/${name}`), await counted("/"), await counted("/many")]).toEqual([chunkSizeBytes, chunkSizeBytes, 0]);
   expect((await root.call("POST free-space", { name, uploads: "" })).json.uploadBytes).toBe(chunkSizeBytes);
   expect([await counted("/"), chunkFiles().length]).toEqual([0, before]);
+});
+
+test("a large store counts its unfinished uploads only on request", async () => {
+  await served.s3.client.put("/large/file", bytesOf(MIB));
+  const { rowsMax } = UNASKED_SCAN;
+  UNASKED_SCAN.rowsMax = 0;
+  try {
+    expect((await root.call("GET upload-space", { path: "/" })).json).toEqual({ sizeBytes: null, isSkipped: true });
+    expect((await root.call("GET upload-space", { path: "/", anyway: "" })).json).toEqual({ sizeBytes: 0 });
+  } finally {
+    UNASKED_SCAN.rowsMax = rowsMax;
+  }
 });

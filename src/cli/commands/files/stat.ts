@@ -6,6 +6,7 @@ import type { Exit } from "../../../core/base/errors.ts";
 import { parseVersionedPath, typedName } from "../../../core/base/path.ts";
 import { formatCopies, formatCount, formatMany, formatSize, formatTime, isoTime } from "../../../core/base/units.ts";
 import { formatAuthor } from "../../../core/cluster/accounts.ts";
+import { withPlace } from "../../../core/cluster/membership/places.ts";
 import { isSealed } from "../../../core/register/sealed.ts";
 import { formatSafety, formatShards } from "../../../core/views/copies.ts";
 import { Kind, type Version } from "../../../core/wire/generated/messages.ts";
@@ -42,7 +43,7 @@ export class StatCommand extends ClientCommand {
         const safety = health === undefined ? [] : [safetyOf(client, stat, health)];
         output.row(
           { ...rowOf(stat), chunkCopies: health?.chunkCopies, shards: health && shardsIn(health) },
-          formatStat(stat, safety),
+          formatStat(client, stat, safety),
         );
       });
     });
@@ -84,7 +85,7 @@ function rowOf(stat: Stat): object {
   };
 }
 
-function formatStat(stat: Stat, safety: readonly string[]): string {
+function formatStat({ map }: Client, stat: Stat, safety: readonly string[]): string {
   const { version: head } = stat;
   const chunkSizeBytes = chunkSizeOf(head);
   const chunks = chunkSizeBytes === null ? "inline" : `${formatMany(stat.chunks, "chunk")} of ${formatSize(chunkSizeBytes)}`;
@@ -107,7 +108,7 @@ function formatStat(stat: Stat, safety: readonly string[]): string {
   ];
   const width = Math.max(...fields.map(([name]) => name.length));
   const replicas = table(stat.replicas, [
-    { title: "replica", cell: (replica) => replica.node },
+    { title: "replica", cell: (replica) => withPlace(map, replica.node) },
     { title: "version", cell: (replica) => (replica.version === 0 ? "-" : String(replica.version)), right: true },
     { title: "state", cell: (replica) => (replica.cause === undefined ? replica.state : `${replica.state} (${replica.cause})`) },
   ]);

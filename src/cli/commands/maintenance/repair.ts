@@ -8,6 +8,7 @@ import { type NodeNumber, nodeName, type Path } from "../../../core/base/ids.ts"
 import { parseFilePath, parseName } from "../../../core/base/path.ts";
 import { isInternalName, isRegisterName } from "../../../core/base/register-name.ts";
 import { formatCount, formatFiles } from "../../../core/base/units.ts";
+import { withPlace } from "../../../core/cluster/membership/places.ts";
 import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { nodesFor } from "../../flags/node-flag.ts";
@@ -90,7 +91,7 @@ export class RepairCommand extends ClientCommand {
       const { node, findings, failure } = repair;
       const state = stateOf(repair);
       const words = [`${node}: ${failure ?? STATE_LABELS[state]}`, ...findings.map((finding) => `  ${formatFinding(finding)}`)];
-      output.row({ path, node, state, findings, failure }, words.join("\n"));
+      output.row({ path, node, state, findings, failure }, withPlace(client.map, words.join("\n")));
       worst = worseFor(worst, repair, client.map);
     }
     return worst;
@@ -120,7 +121,7 @@ export class RepairCommand extends ClientCommand {
       }
       const words = `${node}: ${formatFiles(totals.files)} compared; ${formatCount(totals.found)} bad, old or missing ${totals.found === 1 ? "copy" : "copies"}, ${formatCount(totals.repaired)} repaired`;
       const left = totals.unrepaired === 0 ? "" : `; ${formatFiles(totals.unrepaired)} could not be repaired yet`;
-      output.row({ node, ...totals }, words + left);
+      output.row({ node, ...totals }, withPlace(client.map, words + left));
     }
     return worst;
   }

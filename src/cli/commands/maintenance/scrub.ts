@@ -4,6 +4,7 @@ import { codeOf, Exit, QdfsError } from "../../../core/base/errors.ts";
 import { worseOf } from "../../../core/base/failure.ts";
 import type { NodeNumber } from "../../../core/base/ids.ts";
 import { formatCount, formatDuration, formatFiles, formatMany, formatSize, isoTime } from "../../../core/base/units.ts";
+import { withPlace } from "../../../core/cluster/membership/places.ts";
 import { untilAlarmsEnd } from "../../administration/alarms-end.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { nodesFor } from "../../flags/node-flag.ts";
@@ -52,7 +53,7 @@ export class ScrubCommand extends ClientCommand {
       const begun = answers.filter((scrub) => scrub !== undefined);
       const scrubs = this.untilDone ? await this.#ended(client, nodes, begun, output) : begun;
       for (const scrub of scrubs) {
-        output.row(rowOf(scrub), formatScrub(scrub));
+        output.row(rowOf(scrub), withPlace(client.map, formatScrub(scrub)));
         if (this.untilDone && scrub.unrepaired > 0) worst = worseOf(worst, unrepaired(scrub));
       }
       if (worst !== undefined) throw worst;
@@ -126,7 +127,7 @@ function formatScrub(scrub: NodeScrub): string {
   if (pass === 0) return `${node}: not scrubbed yet`;
   const read = `${formatScrubbed(files, contents, chunks)}, ${formatSize(bytes)}`;
   const state = running
-    ? `pass ${pass} is running${aside ? " (paused while clients are busy)" : ""}: ${read} of about ${formatSize(bytesTotal)}`
+    ? `pass ${pass} is running${aside ? " (paused while clients are busy)" : ""}: ${read} ${bytes < bytesTotal ? `of about ${formatSize(bytesTotal)}` : "so far"}`
     : `pass ${pass} is done: ${read} in ${formatDuration(scrub.finishedAtMs - scrub.startedAtMs)}`;
   const bad =
     found === 0 && left === 0

@@ -1,5 +1,6 @@
 import { Command, Option } from "clipanion";
 import { Exit } from "../../../core/base/errors.ts";
+import { withPlace } from "../../../core/cluster/membership/places.ts";
 import { eventLine, eventRow } from "../../../core/views/events.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { checkMoment, parseMoment } from "../../flags/at-flag.ts";
@@ -39,7 +40,7 @@ export class EventsCommand extends ClientCommand {
       for await (const events of poll({ read }, onError)) {
         for (const event of events) {
           const row = eventRow(event);
-          output.row(row, eventLine(row));
+          output.row(row, eventLine({ ...row, words: withPlace(client.map, row.words) }));
           last = event.serial;
         }
         await output.drained();

@@ -43,7 +43,7 @@ export function parseNodesSelector(text: string): (map: ClusterMap) => readonly 
   if (path === undefined && !isAddress(address) && !MACHINE.test(text))
     throw new QdfsError(
       "BAD_USAGE",
-      `${JSON.stringify(text)} names no DataNode. Write dn-2, /mnt/disk2, MACHINE:/mnt/disk2 or HOST:PORT`,
+      `${JSON.stringify(text)} names no DataNode. Write dn-N, /mnt/disk2, MACHINE:/mnt/disk2 or HOST:PORT`,
     );
   return (map) => {
     const found =

@@ -1,5 +1,5 @@
 /** Where a DataNode is, as its owner knows it: a machine and the path of a disk. Every view gets these names from here. Pure. */
-import { type NodeNumber, nodeName } from "../../base/ids.ts";
+import { type NodeNumber, nodeName, parseNodeName } from "../../base/ids.ts";
 import { andList } from "../../base/text.ts";
 import { type ClusterMap, type Node, NodeState } from "../../wire/generated/messages.ts";
 import { isLocalOnly } from "../map/hosts.ts";
@@ -60,6 +60,11 @@ export function nodeLabelIn(map: PlacesMap, number: NodeNumber): string {
 export function nodeInSentence(map: PlacesMap, number: NodeNumber): string {
   const node = map.nodes.find((one) => one.number === number);
   return node && placeOf(map, node).directory ? nodeLabelIn(map, number) : nodeName(number);
+}
+
+/** Adds the place to a line that begins with the name of a DataNode, as in "dn-2 is down" or "dn-2: no bad copies". */
+export function withPlace(map: PlacesMap, line: string): string {
+  return line.replace(/^dn-\d+(?=:|$| [^(])/, (name) => nodeInSentence(map, parseNodeName(name) ?? 0));
 }
 
 export interface SilentMachine {

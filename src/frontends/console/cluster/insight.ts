@@ -7,6 +7,7 @@ import { nodeNamed } from "../../../core/base/ids.ts";
 import { ROOT } from "../../../core/base/path.ts";
 import { formatDuration, formatSize } from "../../../core/base/units.ts";
 import { requireRoom } from "../../../core/cluster/capacity/room-verdict.ts";
+import { withPlace } from "../../../core/cluster/membership/places.ts";
 import { type QuorumEffects, quorumEffects } from "../../../core/views/quorum-effects.ts";
 import { responseTimes, timesAsSeenBy, timesWith } from "../../../core/views/response-times.ts";
 import type { ClusterEvent } from "../../../core/wire/generated/messages.ts";
@@ -29,7 +30,8 @@ const NODE_FILES_MAX = 50;
 const REFUSALS: readonly ErrorCode[] = ["BAD_QUORUM", "CLUSTER_WAITING", "STORAGE_FULL", "ACCESS_DENIED"];
 
 export async function events(client: Client): Promise<readonly ClusterEvent[]> {
-  return (await client.events({ limit: EVENTS_MAX })).map((event) => ({ ...event, words: capital(event.words) }));
+  const found = await client.events({ limit: EVENTS_MAX });
+  return found.map((event) => ({ ...event, words: capital(withPlace(client.map, event.words)) }));
 }
 
 /** Does what `qdfs explain` does. The times of a put are those of probes, because nothing is written. */
