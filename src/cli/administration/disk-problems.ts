@@ -5,7 +5,9 @@ import type { DiskProblem } from "../../core/cluster/health/disk-problem.ts";
 import type { ObservedMap } from "../../core/cluster/health/health.ts";
 import { hostOf } from "../../core/cluster/map/hosts.ts";
 import { NO_ADDRESS } from "../../core/cluster/map/map.ts";
+import { namesDisk } from "../../core/cluster/membership/node-names.ts";
 import { lastAddressOf } from "../../core/cluster/membership/replacement.ts";
+import { withAwaitedPaths } from "../../core/doctor/disks.ts";
 import { askForOnlyDisk, findLocalMachine, machinePortOf } from "../../host/supervisor/local-machine.ts";
 import { MACHINE_PORT_OFFSET } from "../../host/supervisor/machine-route.ts";
 import type { MachineRecord } from "../../host/supervisor/machines/machine-record.ts";
@@ -32,6 +34,11 @@ export async function askForDiskProblems({
   const hosts = new Set(nodes.map(lastAddressOf).flatMap((address) => (address === NO_ADDRESS ? [] : [hostOf(address)])));
   const answers = await Promise.all([...hosts].map((host) => askMachine(formatAddress(host, machinePort), record.machineKey)));
   return answers.flatMap((answer) => (typeof answer === "object" ? (answer.diskProblems ?? []) : []));
+}
+
+/** The map in which these names mean what `qdfs status` shows. Only paths need the machines' answers. */
+export async function mapForNames(map: ObservedMap, names: readonly string[]): Promise<ObservedMap> {
+  return names.some(namesDisk) ? withAwaitedPaths(map, await askForDiskProblems(map)) : map;
 }
 
 async function isOwnHost(host: string): Promise<boolean> {

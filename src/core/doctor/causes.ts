@@ -29,11 +29,11 @@ export function byCause(findings: readonly DoctorFinding[]): readonly DoctorFind
   return [joined, ...findings.filter((one) => !all.includes(one))];
 }
 
-/** Removes duplicate commands, ignoring their trailing comments. The first occurrence is kept. */
+/** Keeps the first of equal commands. A trailing comment counts only if it names the machine on which to start a server. */
 function distinctCommands(lines: readonly string[]): readonly string[] {
   const byCommand = new Map<string, string>();
   for (const line of lines) {
-    const [command = ""] = line.split("   #");
+    const [command = ""] = line.split(/ {3}#(?! the usual command of | on \S+; )/);
     if (!byCommand.has(command)) byCommand.set(command, line);
   }
   return [...byCommand.values()];

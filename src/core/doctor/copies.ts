@@ -121,8 +121,9 @@ function awayCopies(
       fix: [
         ...startHints(observations, away),
         // Only a SuperNode can list the affected files.
-        ...(observations.status === undefined ? [] : away).map(
-          (node) => shellCommand`qdfs ls -r --node ${nodeName(node)}   # names the files that should have a copy there`,
+        ...(observations.status === undefined ? [] : away.slice(0, 1)).map(
+          (node) =>
+            `${shellCommand`qdfs ls -r --node ${nodeName(node)}`}   # names the files that should have a copy there${away.length > 1 ? "; likewise for the others" : ""}`,
         ),
       ],
     }),

@@ -22,6 +22,23 @@ function nodesOf(map: ClusterMap, { addresses }: DiskProblem): readonly NodeNumb
   return map.nodes.filter((node) => addresses.some((address) => holdsAddress(node, address))).map(({ number }) => number);
 }
 
+/** Where its machine misses a DataNode's disk. The map has an older path or none if disks were moved since it last ran. */
+export function awaitedPath(
+  map: ClusterMap,
+  problems: readonly DiskProblem[] | undefined,
+  number: NodeNumber,
+): string | undefined {
+  return problems?.find((one) => one.directory.startsWith("/") && nodesOf(map, one).includes(number))?.directory;
+}
+
+export function withAwaitedPaths<Map extends ClusterMap>(map: Map, problems: readonly DiskProblem[] | undefined): Map {
+  const directories = map.nodes.flatMap(({ number }) => {
+    const path = awaitedPath(map, problems, number);
+    return path === undefined ? (map.directories ?? []).filter(({ node }) => node === number) : [{ node: number, path }];
+  });
+  return { ...map, directories };
+}
+
 /** A step for somebody at the machine. It is a comment, so that a shell skips it. */
 function physicalStep({ launch }: Observations["map"], { machine, directory, fault, outdated }: DiskProblem): string {
   if (launch?.supervisedNodes)

@@ -3,8 +3,11 @@ import { expect, test } from "bun:test";
 import { formatAuthor } from "../../../src/core/cluster/accounts.ts";
 import { parseNodeSelector, parseNodesSelector } from "../../../src/core/cluster/membership/node-names.ts";
 import { machineName, nodeLabelIn } from "../../../src/core/cluster/membership/places.ts";
+import { byCause } from "../../../src/core/doctor/causes.ts";
 import { diagnose } from "../../../src/core/doctor/diagnose.ts";
+import { finding } from "../../../src/core/doctor/finding.ts";
 import { observedHeadline } from "../../../src/core/doctor/headline.ts";
+import { managedStart } from "../../../src/core/doctor/launch.ts";
 import { formatNodeState, nodeRow } from "../../../src/core/views/cluster.ts";
 import { formatStorageStatus } from "../../../src/core/views/storage.ts";
 import { type ClusterMap, Standing } from "../../../src/core/wire/generated/messages.ts";
@@ -61,6 +64,12 @@ test("a machine is one finding only while none of its servers answers", () => {
   expect(seen([5, 6], [3])).toEqual([["machine-down"], "the machine c does not answer."]);
   expect(seen([5, 6], [])).toEqual([["node-down", "node-down"], "dn-5 (c:/mnt/d1) and dn-6 (c:/mnt/d10) do not answer."]);
   expect(seen([6], [3])).toEqual([["standby-down", "node-down"], "dn-6 (c:/mnt/d10) does not answer."]);
+});
+
+test.each(["", "qdfs"])("the advice for several machines that are down starts each of them (unit %j)", (unit) => {
+  const fix = ["b", "c", "c"].map((host) => managedStart({ launch: { listed: true, unit } }, "datanode", `${host}:7101`));
+  const [joined] = byCause([finding("machine-down", "warning", "b and c do not answer", { fix })]);
+  expect(joined.fix).toEqual(fix.slice(0, 2));
 });
 
 test("the state of a DataNode says that it is full, or that its drain has finished", () => {

@@ -1,5 +1,7 @@
 /** The owner of three machines with four disks each reads and types disks and machines. */
 import { expect, test } from "bun:test";
+import { mkdirSync, renameSync } from "node:fs";
+import { join } from "node:path";
 import { until } from "../../support/harness.ts";
 import { untilSettled } from "../machine-objects.ts";
 import { TestNetwork, WITH_MACHINES } from "../machines.ts";
@@ -23,6 +25,7 @@ test.if(WITH_MACHINES)("status and doctor name disks and a dead machine, and com
   expectOneScreen(await node1.ok(["status"]), "up");
   expect((await node1.rows(["drain", `node3:${disk}/`, "--dry-run"]))[0].node).toBe(id);
   expect((await node1.run(["drain", disk, "--dry-run"])).stderr).toContain("give its machine, too");
+  expect(await node1.run(["replace", "NODE3"])).toMatchObject({ exit: 4, stderr: expect.stringContaining("is running") });
   expect(await node1.rows(["scrub", "--node", "node2", "--show"])).toHaveLength(4);
   for (const command of [["scrub", "--show"], ["events"], ["drain", id, "--dry-run"], ["repair", "--node", id]])
     expect(await node1.ok(command)).toContain(`${id} (node3:${disk})`);
@@ -55,6 +58,9 @@ test.if(WITH_MACHINES)("status and doctor name disks and a dead machine, and com
   expect(doctor.match(/^!.*/gm)).toEqual([expect.stringContaining("the machine node3 (dn-")]);
   expect(doctor).toContain(`node3:${disk}`);
   expect(doctor).toContain("> qdfs replace node3");
+  expect(doctor.match(/> qdfs ls /g)).toHaveLength(1);
+  expect((await node1.run(["replace", disk, "--dry-run"])).stderr).toContain(`as in node3:${disk}`);
+  expect(await node1.ok(["remove", "--dead", id, "--dry-run"])).toStartWith(`${id} (node3:${disk}): `);
   expect((await node1.rows(["replace", `node3:${disk}`, "--dry-run"]))[0].nodes).toEqual([id]);
 });
 
@@ -71,9 +77,15 @@ test.if(WITH_MACHINES)("a restart logs no failed heartbeats, and a disk is repla
   expect(again.log()).not.toMatch(/warn .*(heartbeat|stored cluster map)/);
 
   await machine.stop();
+  // The second disk is lost, the third one is mounted in its place, and the new one comes last.
   machine.wipe("data2");
+  renameSync(join(machine.disks, "data3"), join(machine.disks, "data2"));
+  mkdirSync(join(machine.disks, "data3"));
   await machine.start(list).ready;
-  const { stdout, stderr } = await machine.run(["replace", `${network.mount}/data2`]);
+  const awaited = `${network.mount}/data3`;
+  expect(await machine.ok(["status"])).toMatch(new RegExp(`^${id} .* ${awaited} `, "m"));
+  expect((await machine.run(["doctor"])).stdout.toString()).toMatch(new RegExp(`^${id} +\\S+:${awaited} `, "m"));
+  const { stdout, stderr } = await machine.run(["replace", awaited]);
   expect(stdout.toString()).toStartWith(`${id} was replaced by dn-4`);
   expect(stderr.split("\n").length).toBeLessThanOrEqual(SCREEN_LINES);
 });

@@ -7,6 +7,7 @@ import { formatCount, formatFiles, formatMany, parseCount } from "../../../core/
 import { backupAge } from "../../../core/doctor/backup.ts";
 import { byCause } from "../../../core/doctor/causes.ts";
 import { diagnose, isHealthy } from "../../../core/doctor/diagnose.ts";
+import { withAwaitedPaths } from "../../../core/doctor/disks.ts";
 import type { DoctorFinding } from "../../../core/doctor/finding.ts";
 import { observedHeadline } from "../../../core/doctor/headline.ts";
 import { type HealthRow, type HostRow, healthRows, hostRows } from "../../../core/doctor/health-rows.ts";
@@ -72,7 +73,8 @@ export class DoctorCommand extends ClientCommand {
       const examined = await client.examine(filesMax);
       const diskProblems = await askForDiskProblems(examined.map);
       const isBrief = !this.verbose && !this.json;
-      const observations = { ...examined, isBrief, diskProblems, ...(await examineBuckets(client, examined)) };
+      const map = withAwaitedPaths(examined.map, diskProblems);
+      const observations = { ...examined, map, isBrief, diskProblems, ...(await examineBuckets(client, examined)) };
       // The usual advice would give up the servers that only wait at their new addresses.
       const findings = [...moved, ...diagnose(observations).map((one) => (moved.length > 0 ? { ...one, fix: [] } : one))];
       const healthy = isHealthy(findings);

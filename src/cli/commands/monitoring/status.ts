@@ -7,7 +7,7 @@ import type { MirrorStatus } from "../../../core/cluster/health/mirror-status.ts
 import { storeLevelOf } from "../../../core/cluster/levels/store-level.ts";
 import { upIn } from "../../../core/cluster/map/up-nodes.ts";
 import { formatTrashReach } from "../../../core/cluster/retention/retention.ts";
-import { diskFindings } from "../../../core/doctor/disks.ts";
+import { awaitedPath, diskFindings } from "../../../core/doctor/disks.ts";
 import { awayIn } from "../../../core/doctor/exposure.ts";
 import { machinesDown, statusHeadline } from "../../../core/doctor/headline.ts";
 import { formatAlarms } from "../../../core/views/alarms.ts";
@@ -98,10 +98,15 @@ export class StatusCommand extends ClientCommand {
         const status = await client.status({ partitions: true, eventual: this.watch, workers: this.workers });
         const map = await newestMap(client, status);
         const mirrors = await mirrorsIfAny(client, status);
-        const disks = diskFindings({ map, diskProblems: await askForDiskProblems(map) });
+        const diskProblems = await askForDiskProblems(map);
+        const disks = diskFindings({ map, diskProblems });
+        const nodes = status.nodes.map((one) => ({
+          ...one,
+          directory: awaitedPath(map, diskProblems, one.node.number) ?? one.directory ?? "",
+        }));
         const alarms = [...disks.map(({ what }) => what), ...status.alarms];
         const remarks = output.options.json || isBrief ? {} : formatUnconfirmed(status.nodes.map(nodeRow));
-        return { rows: [rowOf(map, { ...status, alarms }, layout, mirrors)], remarks };
+        return { rows: [rowOf(map, { ...status, nodes, alarms }, layout, mirrors)], remarks };
       };
       await show(output, { read }, this.watch);
       if (!output.options.json) output.explain(LEGEND);

@@ -3,7 +3,7 @@ import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, parseNodeName } from "../../base/ids.ts";
 import { andList } from "../../base/text.ts";
 import { isAddress, parseAddress } from "../../base/units.ts";
-import type { ClusterMap, Node } from "../../wire/generated/messages.ts";
+import { type ClusterMap, type Node, NodeState } from "../../wire/generated/messages.ts";
 import { NO_ADDRESS } from "../map/map.ts";
 import { machineOf, nodesOn } from "./machines.ts";
 import { formatPlace, machineName, nodeLabelIn, placeOf } from "./places.ts";
@@ -105,7 +105,9 @@ export function onlyOne(map: ClusterMap, found: readonly NodeNumber[], text: str
   const [first = 0, second] = found;
   if (second === undefined) return first;
   // The message has no paths, because a server may make it for a caller who must not see them.
-  const machines = new Set(map.nodes.filter(({ number }) => found.includes(number)).map(machineName));
+  const nodes = map.nodes.filter(({ number }) => found.includes(number));
+  // People copy the example, so it names the failed disk if there is one.
+  const machines = new Set([...nodes.filter(({ state }) => state === NodeState.DOWN), ...nodes].map(machineName));
   const what =
     namesDisk(text) && machines.size > 1
       ? `its machine, too, as in ${[...machines][0]}:${text}`
