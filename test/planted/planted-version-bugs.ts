@@ -23,6 +23,15 @@ export const VERSION_BUGS: readonly PlantedBug[] = [
     seed: 50_085,
   },
   {
+    name: "undecided-version-left-out",
+    wrong: "a listing leaves out an archived version that the batched read has not decided (P37)",
+    edits: [
+      { file: "src/client/files/versions.ts", find: "heads[at] === undefined)", replace: "heads.length === 0 && at >= 0)" },
+    ],
+    recipe: "versions",
+    seed: 4,
+  },
+  {
     name: "number-given-twice",
     wrong: "the number of a discarded version is given to the next one (I3)",
     edits: [

@@ -22,6 +22,8 @@ export interface OperationContext {
   readonly violations: Violations;
   /** The number of replicas of a file. */
   readonly n: number;
+  /** Whether every version stays until a client discards it. */
+  readonly versioned?: boolean | undefined;
   /** The newest version of each file that this client knows. */
   readonly known: Map<string, number>;
   /** The value of each version of COPY that a copy made. Undefined if files are erased, because versions begin at 1 again. */
@@ -140,9 +142,10 @@ async function applyChange(
 export async function read(operation: PlannedOperation, call: Call, context: OperationContext): Promise<string> {
   const { recorder, known } = context;
   try {
-    const { whole, ...found } = await readFile(operation, call, context);
+    const { whole, gaps = [], ...found } = await readFile(operation, call, context);
     if (context.over()) return "";
     recorder.operation(call, { outcome: "ok", ...found });
+    for (const of of gaps) recorder.operation({ ...call, of }, { outcome: "ok", ...NOTHING });
     if (found.version !== null && call.of === undefined) known.set(call.path, Math.max(found.version, known.get(call.path) ?? 0));
     if (whole !== undefined && operation.choice < RANGED_SHARE) await readRanges(operation, whole, context);
     return found.version === null ? "nothing" : `version ${found.version}${found.valueId ? ` ${found.valueId}` : ""}`;
@@ -156,7 +159,13 @@ export async function read(operation: PlannedOperation, call: Call, context: Ope
   }
 }
 
-type Found = { readonly version: number | null; readonly valueId: string | null; readonly whole?: ReadResult };
+interface Found {
+  readonly version: number | null;
+  readonly valueId: string | null;
+  readonly whole?: ReadResult;
+  /** Numbers that a listing of versions has skipped. Each counts as a read that has not found that version. */
+  readonly gaps?: readonly number[];
+}
 const NOTHING: Found = { version: null, valueId: null };
 
 async function readFile({ kind, budgetMs }: PlannedOperation, { path, of = 0 }: Call, context: OperationContext): Promise<Found> {
@@ -168,8 +177,11 @@ async function readFile({ kind, budgetMs }: PlannedOperation, { path, of = 0 }: 
       return { version: version.version, valueId: null };
     }
     case "versions": {
-      const [current] = await client.versions(path, { timeoutMs });
-      return current === undefined || current.tombstone ? NOTHING : { version: current.version, valueId: null };
+      const kept = await client.versions(path, { timeoutMs });
+      const [current] = kept;
+      const numbers = Array.from({ length: context.versioned ? (current?.version ?? 0) : 0 }, (_, at) => at + 1);
+      const gaps = numbers.filter((number) => !kept.some(({ version }) => version === number));
+      return { version: current === undefined || current.tombstone ? null : current.version, valueId: null, gaps };
     }
     default: {
       const consistency = kind === "get-eventual" ? "eventual" : "strong";

@@ -102,7 +102,8 @@ export class Workload {
 
   #context(client: Client, proc: SimProcess | undefined): OperationContext {
     const { recorder, violations, plan, copied } = this.#parts;
-    return { client, recorder, violations, n: plan.shape.n, known: new Map(), copied, over: () => proc?.over ?? true };
+    const { n, versioned } = plan.shape;
+    return { client, recorder, violations, n, versioned, known: new Map(), copied, over: () => proc?.over ?? true };
   }
 
   /** The client has died, so the outcome of the operation is unknown. */
