@@ -72,6 +72,19 @@ test("a completion never takes the bytes of a part that has replaced the one whi
   expect(await until(client.read("/f").catch(codeOf))).toBe("NOT_FOUND");
 });
 
+test("a small part outlives a restart of all DataNodes, and the collectors, while its upload is open", async () => {
+  const { cluster, client, until, upload, put } = await begin();
+  await put(1, small(1));
+  await until(sleep(cluster.runtime.timers, 15_000));
+  await put(2, small(2));
+  for (const node of [1, 2, 3]) cluster.crash(node);
+  for (const node of [1, 2, 3]) cluster.restart(node);
+  const parts = await until(client.uploads.parts(upload, [1, 2]));
+  expect(parts.map((part) => part?.number)).toEqual([1, 2]);
+  await until(client.uploads.complete(upload, parts, {}, {}));
+  expect([...(await until(client.read("/f"))).bytes]).toEqual([...small(1), ...small(2)]);
+});
+
 test("the bytes of a small part are dropped within seconds of an abort", async () => {
   const { cluster, client, until, upload, put, kept } = await begin();
   await put(1, small(1));

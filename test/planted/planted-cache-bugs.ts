@@ -24,6 +24,13 @@ export const CACHE_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     "node.joined.number !== 0",
     "false",
   ),
+  bug(
+    "uncache-ignores-listings",
+    "a deletion does not wait for a cached listing of buckets",
+    "src/datanode/datanode.ts",
+    "coordinator.buckets.readers.note(cacheGroup);",
+    "",
+  ),
   bug("uncache-unconfirmed", "a change does not wait for a silent gateway", GROUP, "return isDropped && answer", "return answer"),
   bug("uncache-ignores-writes", "a gateway confirms while a write uses old settings", GROUP, "this.#holds.add(hold);", ""),
 ];

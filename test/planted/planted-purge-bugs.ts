@@ -89,6 +89,12 @@ export const PURGE_GUARD_BUGS: readonly UnitTestBug[] = [
     ["purging versions empties the trash", ": trash;", ": true;", "only the kinds"],
     ["a purge takes recently replaced versions", ".writtenAtMs <= scope.beforeMs", ".writtenAtMs <= Infinity", "only the kinds"],
   ]),
+  ...disabledGuards("src/client/files/multipart.ts", "test/client/multipart.test.ts", [
+    ["P21: a completion takes a replaced inline part", "checksumOf(content) !== version.checksum", "false", "has replaced"],
+  ]),
+  ...disabledGuards("src/datanode/coordinator/decider.ts", "test/client/multipart.test.ts", [
+    ["P21: inline parts go while their upload is open", "this.#mutate.remove && isMultipart", "isMultipart", "outlives"],
+  ]),
   ...disabledGuards("src/datanode/garbage/expiry/purge-scan.ts", "test/datanode/garbage/purge.test.ts", [
     ["a purge takes names that only begin like its path", "prefix: markerOf(prefix),", "prefix: prefix,", "only counts"],
     ["a purge of a directory takes everything", 'prefix === "/" ?', "true ?", "only counts"],

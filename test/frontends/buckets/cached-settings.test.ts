@@ -67,6 +67,18 @@ test("a change waits after somebody else has read settings, but not after reads 
     }
 });
 
+test("no gateway lists a deleted bucket, and the deletion waits only for a listing outside the group", async () => {
+  const { runtime, gateway, own, sibling, run, waits } = await start();
+  for (const lister of [sibling, await gateway("separate", new CacheGroup("other", runtime.timers))]) {
+    const names = async () => (await run(lister.buckets.list({ namesOnly: true }))).map(({ name }) => name);
+    await run(own.buckets.create("gone", ""));
+    runtime.advance(READER_COUNTS_MS);
+    expect(await names()).toEqual(["data", "gone"]);
+    expect(await waits(() => own.buckets.remove("gone", ""))).toBe(lister !== sibling);
+    expect(await names()).toEqual(["data"]);
+  }
+});
+
 test("a change waits just after a restart of the DataNode", async () => {
   const { cluster, runtime, waits } = await start();
   cluster.crash(1);
