@@ -28,7 +28,8 @@ const runtime = realRuntime("quiet");
 const BYTES = randomBytes(300_001);
 const DISK = "disk-1";
 const IS_LINUX = process.platform === "linux";
-const idOf = (index: number): string => `0123456789abcdef-${index}`;
+/** All tests share it, because its 256 subdirectories take long to make and to remove. */
+const directory = temporary();
 
 const read = residentReader();
 const probe = join(temporary(), "probe");
@@ -37,7 +38,7 @@ const CAN_READ_CACHE = read?.(probe, 0, new Uint8Array(1)) === true;
 
 interface Case {
   readonly name: string;
-  readonly create: (isLocal: () => boolean, directory: string) => ChunkRoute;
+  readonly create: (isLocal: () => boolean) => ChunkRoute;
   /** Whether the bytes of a large chunk bypass the socket on this system. */
   readonly shortens: { readonly put: boolean; readonly get: boolean };
   readonly isMapped?: boolean;
@@ -48,7 +49,7 @@ const CASES: readonly Case[] = [
   { name: "the socket", create: () => ({ carry: () => undefined }), shortens: { put: false, get: false } },
   {
     name: "own files",
-    create: (isLocal, directory) => new OwnFilesRoute(() => (isLocal() ? localChunkFiles(directory, DISK, runtime) : undefined)),
+    create: (isLocal) => new OwnFilesRoute(() => (isLocal() ? localChunkFiles(directory, DISK, runtime) : undefined)),
     shortens: { put: true, get: true },
   },
   { name: "a copy in shared memory", create: sharedMemory, shortens: { put: IS_LINUX, get: false } },
@@ -62,7 +63,8 @@ const CASES: readonly Case[] = [
 
 /** A DataNode's files behind a server, and a client that has stored chunk 0. */
 async function started({ create, isMapped }: Case) {
-  const directory = temporary();
+  const upload = randomBytes(8).toString("hex");
+  const idOf = (index: number): string => `${upload}-${index}`;
   const files = DiskChunkFiles.open(directory, undefined, DISK);
   const state = { isLocal: true, isAllowed: true, isBroken: false, socketBytes: 0 };
   const bulk: BulkHandler = {
@@ -89,7 +91,7 @@ async function started({ create, isMapped }: Case) {
       state.socketBytes += (request.body ?? reply.body).length;
       return reply;
     };
-  const route = create(() => state.isLocal, directory);
+  const route = create(() => state.isLocal);
   const connections = new RoutedConnections([
     { carry: (transfer) => route.carry({ ...transfer, send: watched(transfer.send) }) },
     { carry: ({ request, send }) => watched(send)(request) },
