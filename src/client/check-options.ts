@@ -4,7 +4,7 @@ import { textBytes } from "../core/base/bytes.ts";
 import { QdfsError } from "../core/base/errors.ts";
 import { DATE_MS_MAX, HEADERS_BYTES_MAX, METADATA_BYTES_MAX } from "../core/limits.ts";
 import { NS_PER_MS } from "../core/register/attributes.ts";
-import { headerBytes } from "../core/register/sealed.ts";
+import { headerBytes } from "../core/register/customer-key.ts";
 import type { Version } from "../core/wire/generated/messages.ts";
 import type { AttributeChanges, GetOptions, OperationOptions, PutOptions, RemoveOptions } from "./types.ts";
 

@@ -2,7 +2,7 @@
 
 import { detailsOf } from "../core/base/error-details.ts";
 import { ignoreFailure, QdfsError } from "../core/base/errors.ts";
-import { refuseSealed } from "../core/register/sealed.ts";
+import { refuseCustomerKey } from "../core/register/customer-key.ts";
 import type * as Admin from "./admin-types.ts";
 import type { Client as InternalClient } from "./client.ts";
 import { explanationRow } from "./explanation-row.ts";
@@ -67,7 +67,7 @@ export class Client implements Files.FileClient {
   get(path: string, options?: Files.Lenient<Files.GetOptions>): Promise<Files.GetResult> {
     return this.#onFile(path, async (file) => {
       const found = await this.#client.get(file, optionsFor<Files.GetOptions>("get", options));
-      refuseSealed(found.path, found.version);
+      refuseCustomerKey(found.path, found.version);
       return found;
     });
   }

@@ -20,8 +20,11 @@ export const METADATA_BYTES_MAX = 4 * KIB;
 export const TYPE_AND_AUTHOR_CHARS_MAX = 4 * KIB;
 /** HTTP headers of one version, keys and values together. S3 has tags of up to 4 KiB. */
 export const HEADERS_BYTES_MAX = 8 * KIB;
-/** The header of a version that is encrypted with a client's key (register/sealed.ts). It takes up to 22 bytes for each part. */
-export const SEAL_BYTES_MAX = 256 * KIB;
+/**
+ * The header of a version that is encrypted with a client's key (register/customer-key.ts). It takes up to 22 bytes for each
+ * part.
+ */
+export const KEY_ENVELOPE_BYTES_MAX = 256 * KIB;
 
 // ------------------------------------------------------------------------------------------------------ content
 /** Content up to this size is sent with the accept and stored with the head. Larger content is cut into chunks. */

@@ -20,6 +20,7 @@ import {
   HEAD_BYTES_MAX,
   HEADERS_BYTES_MAX,
   HEARTBEAT_MS,
+  KEY_ENVELOPE_BYTES_MAX,
   LARGE_INLINE_BYTES_MAX,
   LEFT_PARTITION_MS,
   LIST_PAGE_MAX,
@@ -27,7 +28,6 @@ import {
   METADATA_BYTES_MAX,
   PATH_BYTES_MAX,
   QUORUM_TIMEOUT_MS,
-  SEAL_BYTES_MAX,
   TYPE_AND_AUTHOR_CHARS_MAX,
 } from "../../src/core/limits.ts";
 import { HISTORY_BYTES_MAX } from "../../src/core/register/history-room.ts";
@@ -43,7 +43,7 @@ import { ADAPTIVE_MOVES_PER_HOUR_MAX, ADAPTIVE_MOVES_RESERVED } from "../../src/
 test.each<[string, boolean]>([
   [
     "a head with two seals fits a message beside a batch",
-    BATCH_BYTES_MAX + HEAD_BYTES_MAX + 2 * SEAL_BYTES_MAX + LARGE_INLINE_BYTES_MAX < MESSAGE_BYTES_MAX,
+    BATCH_BYTES_MAX + HEAD_BYTES_MAX + 2 * KEY_ENVELOPE_BYTES_MAX + LARGE_INLINE_BYTES_MAX < MESSAGE_BYTES_MAX,
   ],
   ["an accept fits a message", HEAD_BYTES_MAX + LARGE_INLINE_BYTES_MAX < MESSAGE_BYTES_MAX],
   [

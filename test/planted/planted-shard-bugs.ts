@@ -84,12 +84,12 @@ export const SHARD_BUGS: readonly UnitTestBug[] = [
     ["a stripe is taken over while the other replicas still keep copies", "|| found.hasCopy", ""],
     ["a stripe is taken over without a holder that cannot be found again", "if (successors.length > 0)", "if (false)"],
   ]),
-  ...disabledGuards("src/datanode/stripes/chunk-digests.ts", "test/datanode/stripes/fingerprints.test.ts", [
+  ...disabledGuards("src/datanode/stripes/chunk-digests.ts", "test/datanode/stripes/chunk-macs.test.ts", [
     ["a replica takes the digest of other bytes", "=== known.fingerprint", ""],
     ["one miscomputed digest reaches all replicas", "HASHING_REPLICAS = 2", "HASHING_REPLICAS = 1"],
   ]),
-  ...disabledGuards("src/datanode/chunks/shard-holders.ts", "test/datanode/stripes/fingerprints.test.ts", [
-    ["any fingerprint confirms a writer's parity", "=== fingerprintOf(bytes, vouch.fingerprintKey)", ""],
+  ...disabledGuards("src/datanode/chunks/shard-holders.ts", "test/datanode/stripes/chunk-macs.test.ts", [
+    ["any MAC confirms a writer's parity", "=== chunkMacOf(bytes, vouch.fingerprintKey)", ""],
     ["parity that was fetched is not compared", "stored && Buffer.compare(stored, bytes) === 0", "stored && true"],
   ]),
   ...disabledGuards("src/datanode/stripes/writer-stripes.ts", "test/datanode/stripes/kept-shards.test.ts", [

@@ -7,7 +7,7 @@
  *                     database, the database was lost
  *   lock.db           an empty SQLite file, locked exclusively while a process uses the directory
  *   claim             on network and FUSE volumes: which process may write here (claim-protocol.ts)
- *   place             where the directory was when its last server was admitted (fingerprint.ts)
+ *   place             where the directory was when its last server was admitted (files/directory-stamp.ts)
  *   reserve           holds disk space for the time when the disk is full (reserve.ts)
  *   audit/            the audit log, in a secure cluster (audit-files.ts)
  *   node.db, chunks/, quarantine/   of a DataNode (node-schema.ts, chunk-files.ts)
@@ -25,9 +25,9 @@ import type { Random } from "../../core/ports.ts";
 import { claimDirectory } from "./claims/claim.ts";
 import { CLAIM_FILE } from "./claims/claim-file.ts";
 import { NODE_MIGRATIONS } from "./datanode/node-schema.ts";
+import { DIRECTORY_STAMP_FILE, hasSameStamp, saveStamp, wasCopied } from "./files/directory-stamp.ts";
 import { syncDirectoryNow } from "./files/directory-sync.ts";
 import { fileFailure, systemCode } from "./files/file-failure.ts";
-import { FINGERPRINT_FILE, hasSameFingerprint, saveFingerprint, wasCopied } from "./files/fingerprint.ts";
 import { type Identity, isMarked, readIdentity, type ServerRole, TEMPORARY_IDENTITY, writeIdentity } from "./files/identity.ts";
 import { HOW_TO_UNLOCK, type KeyFiles, newDataKey, openDataKey, readKeyFile, requireOutside } from "./files/key-file.ts";
 import { withReserve } from "./files/reserve.ts";
@@ -55,7 +55,7 @@ export interface DataDir {
   readonly path: string;
   /** The current identity. joinCluster changes it. */
   readonly identity: Identity;
-  /** True if the last server on this directory has certainly ended (fingerprint.ts). */
+  /** True if the last server on this directory has certainly ended (files/directory-stamp.ts). */
   readonly isAlone: boolean;
   /** True if the directory was copied or unpacked since its last server was admitted. */
   readonly isCopy: boolean;
@@ -65,8 +65,8 @@ export interface DataDir {
   readonly mapDamage?: string | undefined;
   /** The directory's encryption key; undefined if the directory is unencrypted. */
   readonly key: SealingKey | undefined;
-  /** Records that this server uses the directory from now on (fingerprint.ts). */
-  saveFingerprint(): void;
+  /** Records that this server uses the directory from now on (files/directory-stamp.ts). */
+  saveStamp(): void;
   /** The path of a file in the directory. */
   file(name: string): string;
   /**
@@ -86,7 +86,7 @@ const LOST_VOTES =
   "this node has lost its votes. Put the file back, or restore a backup, and do not erase this directory. Only if other DataNodes have its data, use an empty directory to join as a new node";
 export const LOCK = "lock.db";
 /** The leftovers of an interrupted first start, which an empty data directory may contain. */
-const IGNORED_ENTRIES = new Set([LOCK, CLAIM_FILE, FINGERPRINT_FILE, TEMPORARY_IDENTITY]);
+const IGNORED_ENTRIES = new Set([LOCK, CLAIM_FILE, DIRECTORY_STAMP_FILE, TEMPORARY_IDENTITY]);
 
 /**
  * Opens a server's data directory, and creates it if it is missing or empty. `keyFiles` must be given if the directory is
@@ -173,7 +173,7 @@ class OpenDataDir implements DataDir {
   ) {
     this.path = path;
     this.key = key;
-    this.isAlone = hasSameFingerprint(path, LOCK);
+    this.isAlone = hasSameStamp(path, LOCK);
     this.isCopy = setAsideLog !== undefined || wasCopied(path, LOCK);
     this.setAsideLog = setAsideLog;
     this.#identity = identity;
@@ -188,9 +188,9 @@ class OpenDataDir implements DataDir {
     return join(this.path, name);
   }
 
-  saveFingerprint(): void {
+  saveStamp(): void {
     try {
-      withReserve(this.path, () => saveFingerprint(this.path, LOCK));
+      withReserve(this.path, () => saveStamp(this.path, LOCK));
     } catch (error) {
       throw fileFailure(error, this.path);
     }

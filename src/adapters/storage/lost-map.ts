@@ -8,7 +8,7 @@ import { messageOf, QdfsError } from "../../core/base/errors.ts";
 import { NO_VOTE } from "../../core/cluster/map/votes.ts";
 import type { ClusterMap } from "../../core/wire/generated/messages.ts";
 import { isInUse, keyOf } from "./data-dir.ts";
-import { FINGERPRINT_FILE } from "./files/fingerprint.ts";
+import { DIRECTORY_STAMP_FILE } from "./files/directory-stamp.ts";
 import { readIdentity } from "./files/identity.ts";
 import type { KeyFiles } from "./files/key-file.ts";
 import { withReadOnly } from "./sqlite/read-only.ts";
@@ -23,8 +23,8 @@ export function replaceLostMap(directory: string, dataNodes: readonly string[], 
   if (isInUse(directory)) throw new QdfsError("DATA_DIR_LOCKED", `another process uses the data directory ${directory}`);
   const key = keyOf(directory, keyFiles);
   const map = firstMapOf(dataNodes, readIdentity(directory)?.clusterId, keyFiles);
-  // Without the fingerprint, the DataNodes are started together with the SuperNode.
-  for (const name of [MAP_COPY, FINGERPRINT_FILE]) rmSync(join(directory, name), { force: true });
+  // Without the stamp, the DataNodes are started together with the SuperNode.
+  for (const name of [MAP_COPY, DIRECTORY_STAMP_FILE]) rmSync(join(directory, name), { force: true });
   writeMapDatabase(directory, key, { map, vote: NO_VOTE, isBackup: true });
   renameSync(join(directory, GIVEN_UP_MAP), join(directory, "map.db-damaged"));
 }

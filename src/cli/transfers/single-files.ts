@@ -6,7 +6,7 @@ import type { Exit } from "../../core/base/errors.ts";
 import { baseName, typedName } from "../../core/base/path.ts";
 import { RUN_AGAIN } from "../../core/base/reporter.ts";
 import { formatDuration, formatSize } from "../../core/base/units.ts";
-import { refuseSealed } from "../../core/register/sealed.ts";
+import { refuseCustomerKey } from "../../core/register/customer-key.ts";
 import { foldName, TakenNames } from "../../host/local/aliases.ts";
 import { unlessExisting } from "../../host/local/existing-file.ts";
 import { writeLocalFile } from "../../host/local/local-target.ts";
@@ -111,7 +111,7 @@ export class SingleFiles {
     };
     const asked = await find(file);
     const whole = await followLinks(asked, (path) => find({ path, version: 0 }));
-    refuseSealed(whole.path, whole.version);
+    refuseCustomerKey(whole.path, whole.version);
     return { name: baseName(asked.path), result: range ? whole.withRange(range) : whole };
   }
 

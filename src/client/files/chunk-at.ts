@@ -2,7 +2,7 @@
 
 import { codeOf, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
-import { refuseSealed } from "../../core/register/sealed.ts";
+import { refuseCustomerKey } from "../../core/register/customer-key.ts";
 import { chunkAt } from "../../core/wire/extents.ts";
 import type { Version } from "../../core/wire/generated/messages.ts";
 import { readChunk } from "../chunks/download.ts";
@@ -17,7 +17,7 @@ export async function readChunkAt(
   offset: number,
   options: OperationOptions,
 ): Promise<FileChunk> {
-  refuseSealed(path, { ...version, headers: version.headers ?? {} });
+  refuseCustomerKey(path, { ...version, headers: version.headers ?? {} });
   const { extents = [], sizeBytes } = version;
   if (!Number.isSafeInteger(offset) || offset < 0 || offset >= sizeBytes)
     throw new QdfsError("BAD_USAGE", `offset ${offset} is not within ${path}@${version.version}, which has ${sizeBytes} bytes`);
@@ -30,7 +30,7 @@ export async function readChunkAt(
     throw error;
   }
   const found = await findSame(ports, path, version, options);
-  refuseSealed(path, found.version);
+  refuseCustomerKey(path, found.version);
   if (found.bytes !== undefined) return { offset: 0, bytes: found.bytes };
   return await readChunkAt(ports, path, found.version, offset, options);
 }

@@ -12,9 +12,9 @@ import type { Path } from "../../core/base/ids.ts";
 import { freeBytes } from "../../core/base/memory/free-bytes.ts";
 import { CHUNK_BYTES_MAX, CHUNKS_IN_FLIGHT, CHUNKS_MAX, MIB } from "../../core/limits.ts";
 import type { Clock } from "../../core/ports.ts";
+import { refuseCustomerKey } from "../../core/register/customer-key.ts";
 import { isInline } from "../../core/register/head.ts";
 import { extentsBytesMax } from "../../core/register/history-room.ts";
-import { refuseSealed } from "../../core/register/sealed.ts";
 import { chunksOf, extentsBytes, type NamedChunk } from "../../core/wire/extents.ts";
 import type { ClusterMap, Version } from "../../core/wire/generated/messages.ts";
 import type { ChunkRead } from "../chunks/download.ts";
@@ -76,9 +76,12 @@ export class Draft {
   /** The content of the base, if it is inline. */
   readonly inline: Uint8Array | undefined;
 
-  /** `base` is the stored version to start from. Without one, the draft is empty. @throws QdfsError NOT_ALLOWED: it is sealed */
+  /**
+   * `base` is the stored version to start from. Without one, the draft is empty.
+   * @throws QdfsError NOT_ALLOWED: it has a client's key
+   */
   constructor(ports: DraftPorts, path: Path, base?: Base) {
-    if (base !== undefined) refuseSealed(path, base.version);
+    if (base !== undefined) refuseCustomerKey(path, base.version);
     const { client, space, by, plainChunkBytes } = ports;
     this.#ports = ports;
     this.#path = path;

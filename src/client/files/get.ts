@@ -5,8 +5,8 @@ import { nodeName, type Path } from "../../core/base/ids.ts";
 import { RACE_ATTEMPTS_MAX } from "../../core/limits.ts";
 import type { ZeroCopyBytes, ZeroCopySource } from "../../core/ports.ts";
 import { archivedCount, fromArchive } from "../../core/register/archived.ts";
+import { hasCustomerKey, refuseCustomerKey } from "../../core/register/customer-key.ts";
 import { isInline } from "../../core/register/head.ts";
-import { isSealed, refuseSealed } from "../../core/register/sealed.ts";
 import type { Version } from "../../core/wire/generated/messages.ts";
 import { type ByteRange, type DownloadOptions, type DownloadPorts, download } from "../chunks/download.ts";
 import type { ObjectGetOptions } from "../objects.ts";
@@ -36,8 +36,8 @@ export interface FoundFile extends GetResult {
    */
   dropContent(): void;
   /**
-   * The same file, whose bodies have the stored bytes even if the version is sealed. The caller must decrypt them, or keep them
-   * together with the seal.
+   * The same file, whose bodies have the stored bytes even if the version has a client's key. The caller must decrypt them, or
+   * keep them together with the envelope.
    */
   asStored(): FoundFile;
 }
@@ -45,7 +45,7 @@ export interface FoundFile extends GetResult {
 /**
  * A version with its verified bytes. Inline bytes are already fetched; chunks are fetched during iteration.
  * @throws QdfsError NOT_FOUND, QUORUM_UNAVAILABLE, BAD_USAGE (a range outside the content), CORRUPT. During iteration also
- * CONFLICT, and NOT_ALLOWED if the version is sealed (register/sealed.ts)
+ * CONFLICT, and NOT_ALLOWED if the version has a client's key (register/customer-key.ts)
  */
 export async function get(ports: GetPorts, path: Path, options: ObjectGetOptions): Promise<FoundFile> {
   const { read, version, guarantee, register, bytes } = await find(ports, path, options);
@@ -58,8 +58,8 @@ export async function get(ports: GetPorts, path: Path, options: ObjectGetOptions
   const open = (wanted: ByteRange | undefined, isAsStored: boolean): FoundFile => {
     const range = wanted && rangeWithin(path, version, wanted);
     const views = { withRange: (other: ByteRange) => open(other, isAsStored), asStored: () => open(wanted, true) };
-    if (isSealed(version) && !isAsStored) {
-      const body = sealedBody(path, version);
+    if (hasCustomerKey(version) && !isAsStored) {
+      const body = refusedBody(path, version);
       return { ...fields, body, passingBody: body, zeroCopyBody: () => body, ...views };
     }
     if (!isInline(version)) {
@@ -79,10 +79,10 @@ export async function get(ports: GetPorts, path: Path, options: ObjectGetOptions
   return open(options.range, false);
 }
 
-/** Only the content is refused, so a sealed file can still be examined, copied and moved. */
-function sealedBody(path: Path, version: Version): AsyncIterable<Uint8Array> {
+/** Only the content is refused, so such a file can still be examined, copied and moved. */
+function refusedBody(path: Path, version: Version): AsyncIterable<Uint8Array> {
   const next = async (): Promise<IteratorResult<Uint8Array>> => {
-    refuseSealed(path, version);
+    refuseCustomerKey(path, version);
     return { done: true, value: undefined };
   };
   return { [Symbol.asyncIterator]: () => ({ next }) };
@@ -102,7 +102,7 @@ export async function readWhole(ports: GetPorts, path: Path, options: GetOptions
 
 async function readOnce(ports: GetPorts, path: Path, options: GetOptions): Promise<ReadResult> {
   const { read, version, guarantee, register, bytes: inline } = await find(ports, path, options);
-  refuseSealed(path, version);
+  refuseCustomerKey(path, version);
   const fields = { path, version, guarantee, node: nodeName(read.node), ...ageOf(read) };
   const range = options.range && rangeWithin(path, version, options.range);
   if (inline !== undefined) return { ...fields, bytes: range ? inline.subarray(range.start, range.end + 1) : inline };

@@ -28,9 +28,9 @@ import {
   QUORUM_TIMEOUT_MS,
   RACE_ATTEMPTS_MAX,
 } from "../../core/limits.ts";
+import { KEY_ENVELOPE, refuseCustomerKey } from "../../core/register/customer-key.ts";
 import { isLive } from "../../core/register/head.ts";
 import { descriptionIn, isInlinePart, registerOfPart } from "../../core/register/part.ts";
-import { refuseSealed, SEALED } from "../../core/register/sealed.ts";
 import { headCodec } from "../../core/wire/codec.ts";
 import { chunkCountOf, sizedExtents, sliceOf, type VersionExtents } from "../../core/wire/extents.ts";
 import type { NamePage, Version } from "../../core/wire/generated/messages.ts";
@@ -215,7 +215,7 @@ export class MultipartUploads {
   ): Promise<PutResult> {
     const { clock } = this.#ports.runtime;
     const startedMs = clock.monotonicMs();
-    if (attributes.headers?.[SEALED] === undefined) for (const { version } of parts) refuseSealed(path, version);
+    if (attributes.headers?.[KEY_ENVELOPE] === undefined) for (const { version } of parts) refuseCustomerKey(path, version);
     const sizeBytes = parts.reduce((sum, { version }) => sum + version.sizeBytes, 0);
     const stored = await inBatches(parts, (part) => this.#forFile({ path, id }, part, parts.length === 1));
     const inline = stored[0]?.inline ?? NO_BYTES;

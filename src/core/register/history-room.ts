@@ -4,8 +4,8 @@ import { HEAD_BYTES_MAX, KEEP_VERSIONS_DEFAULT, KIB } from "../limits.ts";
 import { headCodec } from "../wire/codec.ts";
 import { extentsBytes } from "../wire/extents.ts";
 import type { Head, Version } from "../wire/generated/messages.ts";
+import { envelopeBytes } from "./customer-key.ts";
 import { headAlone } from "./head.ts";
-import { sealBytes } from "./sealed.ts";
 
 /** Size of the history in a head, bytes. The oldest versions are dropped first. */
 export const HISTORY_BYTES_MAX = 512 * KIB;
@@ -41,13 +41,13 @@ export function fitsHistory(count: number, sizeBytes: number, current: Version):
 export function fitsAsPrevious(history: readonly Version[], current: Version): boolean {
   if (history.slice(0, -1).some(({ tombstone }) => !tombstone)) return false;
   const head = { ...headAlone(current), history };
-  return headCodec.encode(head).length <= WITH_PREVIOUS_BYTES_MAX + roomForSeals(head);
+  return headCodec.encode(head).length <= WITH_PREVIOUS_BYTES_MAX + roomForEnvelopes(head);
 }
 
-/** A head may exceed HEAD_BYTES_MAX by the seals of its two newest contents, so that any two objects still fit. */
-export function roomForSeals({ current, history }: Pick<Head, "current" | "history">): number {
+/** A head may exceed HEAD_BYTES_MAX by the envelopes of its two newest contents, so that any two objects still fit. */
+export function roomForEnvelopes({ current, history }: Pick<Head, "current" | "history">): number {
   const previous = history.find(({ tombstone }) => !tombstone);
-  return sealBytes(current) + (previous === undefined ? 0 : sealBytes(previous));
+  return envelopeBytes(current) + (previous === undefined ? 0 : envelopeBytes(previous));
 }
 
 /**

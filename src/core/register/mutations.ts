@@ -27,12 +27,12 @@ import type {
 import { moveHeaders } from "../wire/rename-record.ts";
 import { archivedUpTo, isArchived, lastNumber, olderWith, withoutArchived } from "./archived.ts";
 import { sameAttributes, sameTexts, withAttributes } from "./attributes.ts";
+import { headerBytes } from "./customer-key.ts";
 import { asNewFile, claimIdOf, fileIdOf, IMPORTED_TYPE, MOVED_TYPE } from "./file-id.ts";
 import { isInline, isLive, keptVersion, NO_VERSION } from "./head.ts";
 import { type HistoryLimits, historyAfter, mustStay } from "./history.ts";
 import { bytesOfAll, fitsAsPrevious, fitsHistory } from "./history-room.ts";
 import { leaseRefusal, leasesAfterChange, leasesAfterVersion } from "./leases.ts";
-import { headerBytes } from "./sealed.ts";
 
 /** Where the inline bytes of a proposed head come from. */
 export type ContentOrigin =

@@ -6,8 +6,8 @@
 import { HEADERS_BYTES_MAX } from "../limits.ts";
 import { headCodec } from "../wire/codec.ts";
 import type { Head, Version } from "../wire/generated/messages.ts";
+import { headerBytes } from "./customer-key.ts";
 import { headAlone } from "./head.ts";
-import { headerBytes } from "./sealed.ts";
 
 const DESCRIPTION = "x-qdfs-part";
 

@@ -9,7 +9,7 @@ import { isSameCode, shardHoldersOf } from "../../core/cluster/capacity/storage.
 import { chunkPartitionOf, nodeOf } from "../../core/cluster/map/map.ts";
 import { requireStoredBy } from "../../core/cluster/map/receipts.ts";
 import { standingOf } from "../../core/cluster/map/standing.ts";
-import { fingerprintOf, newFingerprintKey } from "../../core/erasure/fingerprint.ts";
+import { chunkMacOf, newMacKey } from "../../core/erasure/chunk-mac.ts";
 import { readStripe } from "../../core/erasure/read-stripe.ts";
 import { CONTROL_CALL_MS } from "../../core/limits.ts";
 import type { BulkClient, ChunkRequest, Runtime } from "../../core/ports.ts";
@@ -140,14 +140,14 @@ export class Holders {
 
   /**
    * Whether a holder has exactly these bytes as its shard. Undefined if the node cannot provide the shard now. The shard is
-   * fetched unless the holder's fingerprint matches.
+   * fetched unless the holder's MAC matches.
    */
   async hasBytes(node: NodeNumber, shard: ShardName, bytes: Uint8Array): Promise<boolean | undefined> {
     const { peers, runtime } = this.#parts;
     if (!this.isUp(node)) return undefined;
-    const vouch = { shards: [shard], verify: false, fingerprintKey: newFingerprintKey(runtime.random) };
+    const vouch = { shards: [shard], verify: false, fingerprintKey: newMacKey(runtime.random) };
     const answer = await peers.call(node, 0, { vouch }, CONTROL_CALL_MS).catch(ignoreFailure);
-    if (answer?.vouched?.fingerprint === fingerprintOf(bytes, vouch.fingerprintKey)) return true;
+    if (answer?.vouched?.fingerprint === chunkMacOf(bytes, vouch.fingerprintKey)) return true;
     const stored = await this.fetch(node, shard);
     return stored && Buffer.compare(stored, bytes) === 0;
   }

@@ -15,7 +15,7 @@ import { broughtBy } from "../../core/register/combined.ts";
 import type { BallotCounter } from "../../core/register/counter.ts";
 import { stillHolds } from "../../core/register/erased.ts";
 import { absentHead, isInline } from "../../core/register/head.ts";
-import { roomForSeals } from "../../core/register/history-room.ts";
+import { roomForEnvelopes } from "../../core/register/history-room.ts";
 import {
   type FoldedPrepare,
   type OnAccept,
@@ -272,7 +272,7 @@ function decoded(path: Path, head: Uint8Array): Head {
 /** Encodes a head for an accept. `contents` has the inline bytes of the versions that the accept introduces. */
 export function encodeValue(head: Head, contents: readonly Uint8Array[]): Value {
   const bytes = headCodec.encode(head);
-  if (bytes.length > HEAD_BYTES_MAX + roomForSeals(head)) {
+  if (bytes.length > HEAD_BYTES_MAX + roomForEnvelopes(head)) {
     throw new QdfsError("BAD_REQUEST", `the file's head would have ${bytes.length} bytes, at most ${HEAD_BYTES_MAX} are allowed`);
   }
   const inline = isInline(head.current);

@@ -1,6 +1,6 @@
 /**
  * Finds the SHA-256 from which the shards of a chunk get their names (P44). That hash is the most expensive part of encoding, so
- * only two replicas compute it. The others take a result if a fingerprint proves that they have the same bytes.
+ * only two replicas compute it. The others take a result if a MAC proves that they have the same bytes.
  */
 import { sha256 } from "../../core/base/checksum.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
@@ -8,7 +8,7 @@ import type { ChunkId } from "../../core/base/ids.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { limitToBudget } from "../../core/base/memory/memory-budget.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
-import { fingerprintOf, newFingerprintKey } from "../../core/erasure/fingerprint.ts";
+import { chunkMacOf, newMacKey } from "../../core/erasure/chunk-mac.ts";
 import { MIB, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { KnownDigest } from "../../core/wire/generated/messages.ts";
@@ -31,7 +31,7 @@ export interface ChunkDigestsParts {
 
 export class ChunkDigests {
   readonly #parts: ChunkDigestsParts;
-  /** An entry stays true when its chunk changes, because it applies only to bytes with its fingerprint. */
+  /** An entry stays true when its chunk changes, because it applies only to bytes with its MAC. */
   readonly #known = new BoundedCache<ChunkId, KnownDigest>(
     limitToBudget("knownDigests", KNOWN_DIGESTS_BYTES_MAX),
     () => ENTRY_BYTES,
@@ -50,10 +50,10 @@ export class ChunkDigests {
   async digestOf(chunk: ChunkId, bytes: Uint8Array): Promise<string> {
     const known = this.known(chunk) ?? (await this.#askOthers(chunk));
     // The digest is a part of the key, so that one that was damaged in memory or in transit does not match.
-    if (known && fingerprintOf(bytes, known.key + known.digest) === known.fingerprint) return known.digest;
+    if (known && chunkMacOf(bytes, known.key + known.digest) === known.fingerprint) return known.digest;
     const digest = sha256(bytes);
-    const key = newFingerprintKey(this.#parts.runtime.random);
-    this.#known.set(chunk, { digest, key, fingerprint: fingerprintOf(bytes, key + digest) });
+    const key = newMacKey(this.#parts.runtime.random);
+    this.#known.set(chunk, { digest, key, fingerprint: chunkMacOf(bytes, key + digest) });
     return digest;
   }
 

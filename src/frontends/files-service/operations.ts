@@ -12,8 +12,8 @@ import { namesDisk } from "../../core/cluster/membership/node-names.ts";
 import { tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
 import { INLINE_BYTES_MAX } from "../../core/limits.ts";
 import { NS_PER_MS } from "../../core/register/attributes.ts";
+import { refuseCustomerKey } from "../../core/register/customer-key.ts";
 import { isInline } from "../../core/register/head.ts";
-import { refuseSealed } from "../../core/register/sealed.ts";
 import {
   type DeleteFileRequest,
   type FileChangeReply,
@@ -129,7 +129,7 @@ export class FileOperations {
   async open(request: GetFileRequest): Promise<OpenedFile> {
     const { offset, length } = request;
     const found = await this.#client.get(this.#path, readOptionsOf(request));
-    refuseSealed(this.#path, found.version);
+    refuseCustomerKey(this.#path, found.version);
     const sizeBytes = Math.min(found.version.sizeBytes - offset, length || Number.POSITIVE_INFINITY);
     // A client that resumes a download may have all of the file already.
     if (sizeBytes === 0) return { reply: this.#replyOf(found), sizeBytes, body: [] };

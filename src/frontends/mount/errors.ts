@@ -1,7 +1,7 @@
 /** Maps failures to the errno values that programs receive. */
 
 import { codeOf, type ErrorCode, messageOf, QdfsError } from "../../core/base/errors.ts";
-import { isSealedRefusal } from "../../core/register/sealed.ts";
+import { isCustomerKeyRefusal } from "../../core/register/customer-key.ts";
 
 export type Errno =
   | "EACCES"
@@ -58,7 +58,7 @@ export function mountErrorOf(error: unknown): MountError {
   const code = codeOf(error);
   if (code === undefined) throw error;
   if (error instanceof QdfsError && error.details.rule === "readOnlyCopy") return new MountError("EROFS", error.message);
-  if (isSealedRefusal(error)) return new MountError("EACCES", messageOf(error));
+  if (isCustomerKeyRefusal(error)) return new MountError("EACCES", messageOf(error));
   const isEveryday = code === "NOT_FOUND" || code === "ALREADY_EXISTS" || code === "BAD_PATH";
   return new MountError(ERRNOS[code] ?? "EIO", isEveryday ? "" : messageOf(error));
 }

@@ -9,9 +9,9 @@ import { isRegisterName, markerOf } from "../../core/base/register-name.ts";
 import type { WindowClocks } from "../../core/cluster/retention/window.ts";
 import { SETTINGS_KNOWN_MS } from "../../core/limits.ts";
 import type { Log, Runtime } from "../../core/ports.ts";
+import { hasCustomerKey } from "../../core/register/customer-key.ts";
 import { isMoving } from "../../core/register/file-id.ts";
 import { isInline } from "../../core/register/head.ts";
-import { isSealed } from "../../core/register/sealed.ts";
 import type { Version } from "../../core/wire/generated/messages.ts";
 import { Buckets } from "../buckets/buckets.ts";
 import { RecentValues } from "../buckets/recent.ts";
@@ -93,7 +93,7 @@ export class FilesView implements View {
   async #currentContent(path: Path): Promise<FoundEntry | undefined> {
     try {
       const { version, body } = await this.#client.get(path);
-      const inline = isInline(version) && !isSealed(version) ? ((await Array.fromAsync(body))[0] ?? NO_BYTES) : undefined;
+      const inline = isInline(version) && !hasCustomerKey(version) ? ((await Array.fromAsync(body))[0] ?? NO_BYTES) : undefined;
       return { type: typeOf(version), version, inline, view: this };
     } catch (error) {
       if (codeOf(error) === "NOT_FOUND") return undefined;

@@ -3,8 +3,8 @@
 import { Draft } from "../../client/files/draft.ts";
 import { ifUnchanged } from "../../client/files/preconditions.ts";
 import { codeOf } from "../../core/base/errors.ts";
+import { hasCustomerKey } from "../../core/register/customer-key.ts";
 import { lastingHeaders } from "../../core/register/file-attributes.ts";
-import { isSealed } from "../../core/register/sealed.ts";
 import type { Node } from "./node.ts";
 import { attributesOf } from "./stat.ts";
 import type { Tree } from "./tree.ts";
@@ -18,7 +18,7 @@ export async function inherit(tree: Tree, node: Node, replaced: Node | undefined
   const { client, by } = tree.ports;
   const [source, target] = [node.stored, replaced?.stored];
   if (source === undefined || target === undefined || node.type !== "file" || replaced?.type !== "file") return;
-  if (isSealed(source)) return;
+  if (hasCustomerKey(source)) return;
   const headers = lastingHeaders(source) === undefined ? lastingHeaders(target) : undefined;
   const contentType = source.contentType || target.contentType;
   const takesMetadata = Object.keys(source.metadata).length === 0 && Object.keys(target.metadata).length > 0;

@@ -4,8 +4,8 @@ import type { Client } from "../../client/client.ts";
 import { NO_BYTES } from "../../core/base/bytes.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
+import { hasCustomerKey } from "../../core/register/customer-key.ts";
 import { isInline } from "../../core/register/head.ts";
-import { isSealed } from "../../core/register/sealed.ts";
 import { Kind, type Version } from "../../core/wire/generated/messages.ts";
 import type { FileType } from "./types.ts";
 
@@ -69,9 +69,9 @@ export function typeOf({ kind }: Version): FileType {
   return kind === Kind.LINK ? "link" : "file";
 }
 
-/** The content of a version if it is inline, and not sealed. @throws QdfsError NOT_FOUND: it is not kept any more */
+/** The content of a version if it is inline, and has no client's key. @throws QdfsError NOT_FOUND: it is not kept any more */
 export async function inlineOf(client: Client, path: Path, version: Version): Promise<Uint8Array | undefined> {
-  if (!isInline(version) || isSealed(version)) return undefined;
+  if (!isInline(version) || hasCustomerKey(version)) return undefined;
   return version.sizeBytes === 0 ? NO_BYTES : await contentOf(client, path, version);
 }
 

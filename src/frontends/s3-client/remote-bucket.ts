@@ -4,11 +4,11 @@ import type { IncomingMessage } from "node:http";
 import * as v from "valibot";
 import { codeOf, type Details, type ErrorCode, messageOf, QdfsError, withDetails } from "../../core/base/errors.ts";
 import { uriEncoded } from "../../core/base/uri.ts";
-import { isSealedRefusal } from "../../core/register/sealed.ts";
+import { isCustomerKeyRefusal } from "../../core/register/customer-key.ts";
 import { taggingIn } from "../s3-protocol/attributes.ts";
 import type { XmlNode } from "../s3-protocol/parse-xml.ts";
 import { headerText } from "../s3-protocol/request.ts";
-import { parseSealDocument, SEAL_ID, STORED, sealIdOf } from "../s3-protocol/stored-bytes.ts";
+import { ENVELOPE_ID, envelopeIdOf, parseEnvelopeDocument, STORED } from "../s3-protocol/stored-bytes.ts";
 import { EXACT_KEY } from "../s3-protocol/target.ts";
 import { serviceAddress } from "./bucket-url.ts";
 import {
@@ -141,7 +141,7 @@ export class RemoteBucket implements SourceBucket {
       return true;
     } catch (error) {
       const { status, s3Code } = refusalIn(error);
-      if (status === 416 || isSealedRefusal(error)) return true; // it is empty, or needs a key
+      if (status === 416 || isCustomerKeyRefusal(error)) return true; // it is empty, or needs a key
       if (status === 404 && s3Code !== undefined && s3Code !== "NoSuchBucket") return false;
       throw error;
     }
@@ -173,7 +173,7 @@ export class RemoteBucket implements SourceBucket {
         answer = await this.#get(object, { acceptsGzip });
       }
       try {
-        const opened = { ...this.#open(object, answer, acceptsGzip), ...(await this.#sealOf(object, answer)) };
+        const opened = { ...this.#open(object, answer, acceptsGzip), ...(await this.#envelopeOf(object, answer)) };
         await work({ ...opened, wrongMd5: (md5) => this.#wrongMd5(wrongMd5s.add(md5).size === 1) });
         this.#hasMatchedMd5 ||= !opened.mayHaveRandomEtag && looksLikeMd5(opened.etag) && mayEtagBeMd5(opened.headers);
       } catch (error) {
@@ -199,11 +199,11 @@ export class RemoteBucket implements SourceBucket {
   }
 
   /** What must be stored with the encrypted bytes of an answer. Undefined for an answer with plain content. */
-  async #sealOf({ key, versionId }: RemoteObject, answer: IncomingMessage): Promise<Partial<OpenedObject> | undefined> {
-    const id = answer.headers[SEAL_ID];
+  async #envelopeOf({ key, versionId }: RemoteObject, answer: IncomingMessage): Promise<Partial<OpenedObject> | undefined> {
+    const id = answer.headers[ENVELOPE_ID];
     if (id === undefined) return undefined;
     const text = await this.#connection.getText(this.#pathOf(key, versionQuery(versionId), `${STORED}=seal`), this.#nameOf(key));
-    const document = sealIdOf(text) === id ? parseSealDocument(text) : undefined;
+    const document = envelopeIdOf(text) === id ? parseEnvelopeDocument(text) : undefined;
     if (document === undefined) throw wrongAnswer("the encrypted object was replaced while it was being read");
     return { storedHeaders: document.headers, checksum: document.checksum, isVerified: true, mayHaveRandomEtag: false };
   }
@@ -296,7 +296,7 @@ export class RemoteBucket implements SourceBucket {
     try {
       return await get("");
     } catch (error) {
-      if (!this.#connection.isQdfs || !isSealedRefusal(error)) throw error;
+      if (!this.#connection.isQdfs || !isCustomerKeyRefusal(error)) throw error;
       return await get(`${STORED}=content`);
     }
   }

@@ -10,7 +10,7 @@ import { checksumOf } from "../../core/base/checksum.ts";
 import { PUBLIC_ACL } from "../../core/bucket-settings/public-acl.ts";
 import { LOCK } from "../../core/cluster/retention/locks.ts";
 import { DATE_MS_MAX, HEADERS_BYTES_MAX, PARTS_MAX } from "../../core/limits.ts";
-import { SEALED } from "../../core/register/sealed.ts";
+import { KEY_ENVELOPE } from "../../core/register/customer-key.ts";
 import { STORAGE_CLASSES } from "../../core/wire/object-labels.ts";
 import { algorithmOf } from "./checksums.ts";
 import type { XmlNode } from "./parse-xml.ts";
@@ -69,7 +69,7 @@ const HIDDEN: readonly string[] = [
   MADE_BY,
   PUBLIC_ACL,
   TIME_SET_AFTER,
-  SEALED,
+  KEY_ENVELOPE,
 ];
 
 /** Where an imported version comes from: its ID and time at the other service. They are stored in the header UPLOAD. */
@@ -116,7 +116,8 @@ export function originHeaders(
   for (; entries.length > 0; entries.splice(-2, 1)) {
     if (entries.length > EARLIER_ORIGINS_MAX) continue;
     const headers = { ...own, [EARLIER_ORIGINS]: entries.join(",") };
-    if (Buffer.byteLength(JSON.stringify({ ...others, ...headers, [SEALED]: undefined })) <= HEADERS_BYTES_MAX) return headers;
+    if (Buffer.byteLength(JSON.stringify({ ...others, ...headers, [KEY_ENVELOPE]: undefined })) <= HEADERS_BYTES_MAX)
+      return headers;
   }
   return own;
 }

@@ -5,7 +5,7 @@
 
 import type { FileVersion } from "../../client/types.ts";
 import { HEADERS_BYTES_MAX } from "../../core/limits.ts";
-import { headerBytes } from "../../core/register/sealed.ts";
+import { headerBytes } from "../../core/register/customer-key.ts";
 import { PARTS, partSizes } from "./attributes.ts";
 import { algorithmOf, isChecksum } from "./checksums.ts";
 

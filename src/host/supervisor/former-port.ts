@@ -8,9 +8,9 @@ import { join } from "node:path";
 
 /** Returns 0 if any free port will do, or if the former one is in use, possibly by the old process. */
 export async function formerPort(clusterAddress: string, directory: string): Promise<number> {
-  const { hasSameFingerprint } = await import("../../adapters/storage/files/fingerprint.ts");
+  const { hasSameStamp } = await import("../../adapters/storage/files/directory-stamp.ts");
   const { LOCK } = await import("../../adapters/storage/data-dir.ts");
-  if (!existsSync(join(directory, LOCK)) || hasSameFingerprint(directory, LOCK)) return 0;
+  if (!existsSync(join(directory, LOCK)) || hasSameStamp(directory, LOCK)) return 0;
   const { connect } = await import("../../client/connect.ts");
   const client = await connect({ addresses: [clusterAddress] });
   const [only, another] = client.map.nodes;

@@ -257,14 +257,14 @@ export class UpCluster {
   async #needsMembers({ directory, port }: UpSuperNode): Promise<boolean> {
     const { dataDir, restored, secure } = this.#options;
     if (restored || port === 0) return false;
-    const [{ hasSameFingerprint, FINGERPRINT_FILE }, { LOCK }] = await Promise.all([
-      import("../../adapters/storage/files/fingerprint.ts"),
+    const [{ hasSameStamp, DIRECTORY_STAMP_FILE }, { LOCK }] = await Promise.all([
+      import("../../adapters/storage/files/directory-stamp.ts"),
       import("../../adapters/storage/data-dir.ts"),
     ]);
     const path = join(dataDir, directory);
-    if (!existsSync(join(path, FINGERPRINT_FILE))) return true;
+    if (!existsSync(join(path, DIRECTORY_STAMP_FILE))) return true;
     // With --secure, the members may need a token, which only the running SuperNode has.
-    return !secure && existsSync(join(path, LOCK)) && !hasSameFingerprint(path, LOCK);
+    return !secure && existsSync(join(path, LOCK)) && !hasSameStamp(path, LOCK);
   }
 
   /** Where DataNodes join: the address of the SuperNode, or a token, with which members of an open cluster get their keys. */

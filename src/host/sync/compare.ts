@@ -4,7 +4,7 @@ import type { Content } from "../../client/types.ts";
 import { checksumOf, streamingChecksum } from "../../core/base/checksum.ts";
 import { type ErrorCode, QdfsError } from "../../core/base/errors.ts";
 import { compareUtf8 } from "../../core/base/utf8-order.ts";
-import { refuseSealed } from "../../core/register/sealed.ts";
+import { refuseCustomerKey } from "../../core/register/customer-key.ts";
 import { SET_ID_BITS } from "../local/local-source.ts";
 import type { KnownCopies } from "./known-copies.ts";
 import { keyOf, type Obstacle, type OnFailure, type Sides, type TreeItem, type TreeSide } from "./side.ts";
@@ -159,10 +159,10 @@ async function isSameFile(
   }
 }
 
-/** Refuses a sealed file. Its listed checksum is that of its encrypted bytes, so it proves no difference. */
+/** Refuses a file with a client's key. Its listed checksum is that of its encrypted bytes, so it proves no difference. */
 export async function requireReadable(side: TreeSide, item: TreeItem): Promise<void> {
   const properties = await side.properties?.(item);
-  if (properties !== undefined) refuseSealed(item.location, { ...item, ...properties });
+  if (properties !== undefined) refuseCustomerKey(item.location, { ...item, ...properties });
 }
 
 /** A position in the ordered items of a tree. */

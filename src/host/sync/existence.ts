@@ -9,7 +9,7 @@ import { ROOT, typedName } from "../../core/base/path.ts";
 import { isRegisterName, markerOf } from "../../core/base/register-name.ts";
 import type { Reporter } from "../../core/base/reporter.ts";
 import { PROBE_MS } from "../../core/limits.ts";
-import { isSealedRefusal } from "../../core/register/sealed.ts";
+import { isCustomerKeyRefusal } from "../../core/register/customer-key.ts";
 
 /** Errors that say nothing about the path. */
 const UNKNOWN: readonly ErrorCode[] = [
@@ -89,7 +89,7 @@ export async function exists(client: FileAccess, name: Path): Promise<boolean> {
   try {
     return (await ifFound(client.get(name, { consistency: "eventual", timeoutMs: 2 * PROBE_MS }))) !== undefined;
   } catch (error) {
-    if (isSealedRefusal(error)) return true; // over gRPC, a get is refused at once
+    if (isCustomerKeyRefusal(error)) return true; // over gRPC, a get is refused at once
     throw error;
   }
 }

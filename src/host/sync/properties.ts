@@ -4,8 +4,8 @@ import type { FileVersion } from "../../client/types.ts";
 import { typedName } from "../../core/base/path.ts";
 import { andList } from "../../core/base/text.ts";
 import { LOCK } from "../../core/cluster/retention/locks.ts";
+import { hasCustomerKey } from "../../core/register/customer-key.ts";
 import { LASTING_HEADERS } from "../../core/register/file-attributes.ts";
-import { isSealed } from "../../core/register/sealed.ts";
 import {
   CHECKSUM,
   PARTS,
@@ -50,7 +50,7 @@ function textOf(values: Properties["headers"], isWanted = (_name: string): boole
  */
 export function carried({ contentType, metadata, headers }: Properties): Omit<Properties, "owner"> {
   const isOfContent = (name: string) => name === "etag" || name === PARTS || name.startsWith(CHECKSUM);
-  const isCarried = (name: string) => CHOSEN.includes(name) || (isOfContent(name) && !isSealed({ headers }));
+  const isCarried = (name: string) => CHOSEN.includes(name) || (isOfContent(name) && !hasCustomerKey({ headers }));
   return { contentType, metadata, headers: Object.fromEntries(Object.entries(headers).filter(([name]) => isCarried(name))) };
 }
 

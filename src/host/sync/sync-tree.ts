@@ -11,7 +11,7 @@ import { directoriesAbove } from "../../core/base/register-name.ts";
 import type { Batch } from "../../core/base/reporter.ts";
 import { oneLine } from "../../core/base/text.ts";
 import { CHUNK_BYTES_DEFAULT, FILES_IN_FLIGHT } from "../../core/limits.ts";
-import { refuseSealed, SEALED } from "../../core/register/sealed.ts";
+import { KEY_ENVELOPE, refuseCustomerKey } from "../../core/register/customer-key.ts";
 import { actionFor, isSameMode, isUnchanged, type Pair, pairs, requireReadable, type Sameness } from "./compare.ts";
 import { extras } from "./extras.ts";
 import { type KnownCopies, settledStamp, writtenStamp } from "./known-copies.ts";
@@ -37,7 +37,7 @@ export interface CopyTreeOptions {
   /** Also copy files that are already identical. */
   readonly always?: boolean;
   /** Do not replace a file that has a client's key (SSE-C): its content is unknown, and the new one would be plain. */
-  readonly keepsSealed?: boolean;
+  readonly keepsCustomerKeyFiles?: boolean;
   /** Delete what the source does not have. */
   readonly delete?: boolean;
   /** Rename files that have the same name as a local directory. By default, they are left out. */
@@ -148,7 +148,7 @@ async function copyFile(job: Job, { item, existing }: Pair): Promise<void> {
       return report.kept(isUpdated ? "touch" : action, item, existing);
     }
   }
-  if (existing !== undefined && options.keepsSealed) await requireReadable(target, existing);
+  if (existing !== undefined && options.keepsCustomerKeyFiles) await requireReadable(target, existing);
   if (options.dryRun) {
     await requireReadable(source, item);
     if (mayHaveProperties(job)) await syncProperties(job, item, undefined);
@@ -184,8 +184,8 @@ async function syncProperties(job: Job, item: TreeItem, existing: TreeItem | und
   const [wanted, found] = await Promise.all([source.properties?.(item), existing && target.properties?.(existing)]);
   if (wanted === undefined) return false;
   // A copy that a restore or a mirror has made is the same only while it has the same key.
-  if (found !== undefined && found.headers[SEALED] !== wanted.headers[SEALED])
-    refuseSealed(item.location, { ...item, ...wanted });
+  if (found !== undefined && found.headers[KEY_ENVELOPE] !== wanted.headers[KEY_ENVELOPE])
+    refuseCustomerKey(item.location, { ...item, ...wanted });
   const isStale = existing !== undefined && found !== undefined && updateFor(wanted, found) !== "none";
   if (isStale) await writer.setProperties(existing, wanted);
   options.lacks?.compare(item.location, wanted, found && !isStale ? found : copyIn(target, wanted));

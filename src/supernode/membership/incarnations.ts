@@ -6,7 +6,7 @@
  *
  * * Do all DataNodes answer? If one does not, it may know newer maps than this directory, or follow a SuperNode with a
  *   copy of it.
- * * Has the previous process certainly ended (storage/files/fingerprint.ts)? If not, it may still issue maps.
+ * * Has the previous process certainly ended (storage/files/directory-stamp.ts)? If not, it may still issue maps.
  *
  * If both answers are yes, nothing else is needed. If the previous process still answers, the new incarnation ends. Otherwise all
  * configurations get new numbers, higher than any that others may have issued. The SuperNode also waits for as many DataNodes as

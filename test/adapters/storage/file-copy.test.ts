@@ -4,7 +4,7 @@ import { closeSync, existsSync, openSync, readFileSync, statSync, truncateSync, 
 import { join } from "node:path";
 import { openDataDir } from "../../../src/adapters/storage/data-dir.ts";
 import { SqliteNodeStore } from "../../../src/adapters/storage/datanode/node-store.ts";
-import { FINGERPRINT_FILE } from "../../../src/adapters/storage/files/fingerprint.ts";
+import { DIRECTORY_STAMP_FILE } from "../../../src/adapters/storage/files/directory-stamp.ts";
 import { KEY_BYTES, SealingKey } from "../../../src/adapters/storage/files/sealing-key.ts";
 import { CopyGuard } from "../../../src/adapters/storage/sqlite/copy-guard.ts";
 import { openConnection } from "../../../src/adapters/storage/sqlite/driver.ts";
@@ -185,7 +185,7 @@ test("a torn database is refused with advice, and its log stays in place", async
   writeFileSync(join(path, "node.db"), node.read().subarray(0, -LARGE_PAGE_BYTES));
   writeFileSync(join(path, "node.db-wal"), log);
   // A copy includes the fingerprint of the original's lock file.
-  writeFileSync(join(path, FINGERPRINT_FILE), "boot 1 2 3");
+  writeFileSync(join(path, DIRECTORY_STAMP_FILE), "boot 1 2 3");
   expect(() => openDataDir(path, "datanode", { unit: () => 0, hex: () => "" })).toThrow(/is damaged.*restore another backup/s);
   expect(readFileSync(join(path, "node.db-wal")).equals(log)).toBe(true);
 });

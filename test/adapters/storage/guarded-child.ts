@@ -32,7 +32,7 @@ async function run(directory: string, options: readonly string[]): Promise<void>
     audit: () => DiskAuditFiles.open(directory, 1_000_000).append(Buffer.from("line\n")),
     reserve: () => fillReserve(directory, 4_096),
     note: () => replaceSmallFile(directory, "note", "text", 0o600),
-    fingerprint: () => dataDir.saveFingerprint(),
+    fingerprint: () => dataDir.saveStamp(),
     checkpoint: () => database.settleLog(),
     count: () => database.prepare("SELECT count(*) FROM t").row()?.[0],
     block: () => Bun.sleepSync(600_000),

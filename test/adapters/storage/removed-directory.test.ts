@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { chmodSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { DiskChunkFiles } from "../../../src/adapters/storage/datanode/chunk-files.ts";
-import { FINGERPRINT_FILE } from "../../../src/adapters/storage/files/fingerprint.ts";
+import { DIRECTORY_STAMP_FILE } from "../../../src/adapters/storage/files/directory-stamp.ts";
 import { writeIdentity } from "../../../src/adapters/storage/files/identity.ts";
 import { watchRemoval } from "../../../src/adapters/storage/files/removed-directory.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
@@ -12,7 +12,7 @@ const DISK_ID = "0123456789abcdef";
 
 function serverDirectory(path: string = newDir(), diskId: string = DISK_ID): string {
   writeIdentity(path, { role: "datanode", clusterId: "c1", node: 1, diskId });
-  writeFileSync(join(path, FINGERPRINT_FILE), "");
+  writeFileSync(join(path, DIRECTORY_STAMP_FILE), "");
   return path;
 }
 

@@ -4,13 +4,13 @@ import { expect, test } from "bun:test";
 import { archivedName } from "../../../src/core/base/register-name.ts";
 import { LOCK } from "../../../src/core/cluster/retention/locks.ts";
 import { keptPeriods } from "../../../src/core/cluster/retention/mirror-keep.ts";
-import { CHUNK_BYTES_MAX, CHUNKS_MAX, HEAD_BYTES_MAX, MIB, PARTS_MAX, SEAL_BYTES_MAX } from "../../../src/core/limits.ts";
+import { CHUNK_BYTES_MAX, CHUNKS_MAX, HEAD_BYTES_MAX, KEY_ENVELOPE_BYTES_MAX, MIB, PARTS_MAX } from "../../../src/core/limits.ts";
 import { archivedBelow } from "../../../src/core/register/archived.ts";
+import { KEY_ENVELOPE } from "../../../src/core/register/customer-key.ts";
 import { decide } from "../../../src/core/register/decide.ts";
 import { absentHead, NO_VERSION } from "../../../src/core/register/head.ts";
 import { archiving, versionsBeyondRetention } from "../../../src/core/register/history.ts";
-import { reducedVersionCount, roomForSeals } from "../../../src/core/register/history-room.ts";
-import { SEALED } from "../../../src/core/register/sealed.ts";
+import { reducedVersionCount, roomForEnvelopes } from "../../../src/core/register/history-room.ts";
 import { headCodec } from "../../../src/core/wire/codec.ts";
 
 const REMOVE = { remove: { by: "" } };
@@ -43,7 +43,7 @@ function keptAfter(changes, { periods = [], keepVersions = 10, path = "/f", rand
     const leaving = versionsBeyondRetention(head, keepVersions, periods);
     const decision = decide(head, { path, operation, ...change }, { keepVersions, keepSinceMs: 0, nowMs: at + 1 }, { periods });
     head = archiving(decision.head, leaving);
-    expect(headCodec.encode(head).length).toBeLessThanOrEqual(HEAD_BYTES_MAX + roomForSeals(head));
+    expect(headCodec.encode(head).length).toBeLessThanOrEqual(HEAD_BYTES_MAX + roomForEnvelopes(head));
   }
   return [...head.history.map(({ version }) => version), ...archivedBelow(head, Number.POSITIVE_INFINITY)];
 }
@@ -55,7 +55,9 @@ test("the largest object keeps its previous version, unless no old versions are 
 
 test("the largest seal takes no room from the previous version, with or without versioning", () => {
   const { version } = LARGEST.put;
-  const sealed = { put: { version: { ...version, headers: { ...version.headers, [SEALED]: "x".repeat(SEAL_BYTES_MAX) } } } };
+  const sealed = {
+    put: { version: { ...version, headers: { ...version.headers, [KEY_ENVELOPE]: "x".repeat(KEY_ENVELOPE_BYTES_MAX) } } },
+  };
   expect(keptAfter([sealed, sealed, sealed])).toEqual([2]);
   expect(keptAfter([sealed, REMOVE, sealed])).toEqual([2, 1]);
   expect(keptAfter([sealed, sealed, LARGEST, sealed, REMOVE], { periods: [{ fromMs: 0 }] })).toEqual([4, 3, 2, 1]);

@@ -7,12 +7,12 @@ import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { unzip } from "../../../src/core/base/zip/zip.ts";
-import { KIB, MIB, PARTS_MAX, SEAL_BYTES_MAX } from "../../../src/core/limits.ts";
-import { SEALED } from "../../../src/core/register/sealed.ts";
+import { KEY_ENVELOPE_BYTES_MAX, KIB, MIB, PARTS_MAX } from "../../../src/core/limits.ts";
+import { KEY_ENVELOPE } from "../../../src/core/register/customer-key.ts";
 import { copyBucket } from "../../../src/frontends/s3/import/copy-bucket.ts";
 import { RemoteBucket } from "../../../src/frontends/s3-client/remote-bucket.ts";
+import { envelopeOf, ObjectKey } from "../../../src/frontends/s3-protocol/customer-key-content.ts";
 import { checkPolicy } from "../../../src/frontends/s3-protocol/post-policy.ts";
-import { ObjectKey, sealOf } from "../../../src/frontends/s3-protocol/sealed-content.ts";
 import { xml } from "../../../src/frontends/s3-protocol/xml.ts";
 import { ask, copyOf, KEY_A, KEY_B, OVER_HTTPS, uploadInParts, withKey } from "../../support/customer-keys.ts";
 import { bytesOf } from "../../support/harness.ts";
@@ -54,7 +54,7 @@ test.each([0, 13, 200 * KIB + 1, 4 * MIB + 3])("%d bytes come back with their ke
   const got = await send("GET", path, { ...A, ...CHECKSUMS });
   expect(got.bytes.equals(content)).toBe(true);
   for (const { headers } of [put, got]) {
-    const shown = [`${CUSTOMER}algorithm`, `${CUSTOMER}key-md5`, "x-amz-checksum-crc32", "etag", SEALED].map((name) =>
+    const shown = [`${CUSTOMER}algorithm`, `${CUSTOMER}key-md5`, "x-amz-checksum-crc32", "etag", KEY_ENVELOPE].map((name) =>
       headers.get(name),
     );
     expect(shown).toEqual(["AES256", A[`${CUSTOMER}key-md5`], crcOf(content), put.headers.get("etag"), null]);
@@ -276,7 +276,7 @@ test("the client refuses the content, and copies, moves and restores keep the ke
     await expect(client.patch(path, [{ offset: "end", bytes: SECRET }])).rejects.toMatchObject(REFUSED);
     await expect(client.copy(path, "/data/bad", { attributes: {} })).rejects.toMatchObject(REFUSED);
     const id = { version: found.version.version, random: found.version.operation.random };
-    await expect(client.amend(path, id, { [SEALED]: "" })).rejects.toThrow("cannot be changed");
+    await expect(client.amend(path, id, { [KEY_ENVELOPE]: "" })).rejects.toThrow("cannot be changed");
   }
   await client.copy("/data/secret", "/data/copied");
   await client.move("/data/copied", "/data/moved");
@@ -329,8 +329,8 @@ test("the seal of the most parts fits its limit, and one that does not fit its c
   const segments = Array.from({ length: PARTS_MAX }, (_, at) => ({ nonce: bytesOf(8, at), sizeBytes: 200 * MIB + at }));
   const sizeBytes = segments.reduce((sum, segment) => sum + segment.sizeBytes, 0);
   const checksums = { "x-amz-checksum-parts": "x".repeat(5_400), "x-amz-checksum-sha512": "x".repeat(94) };
-  const headers = ObjectKey.create({ secret: KEY_A, md5: "" }, served.runtime.random).sealHeaders(checksums, segments);
-  expect(headers[SEALED].length).toBeLessThanOrEqual(SEAL_BYTES_MAX);
-  expect(sealOf({ headers, sizeBytes }).segments).toEqual(segments);
-  expect(() => sealOf({ headers, sizeBytes: sizeBytes + 1 })).toThrow("is invalid");
+  const headers = ObjectKey.create({ secret: KEY_A, md5: "" }, served.runtime.random).withEnvelope(checksums, segments);
+  expect(headers[KEY_ENVELOPE].length).toBeLessThanOrEqual(KEY_ENVELOPE_BYTES_MAX);
+  expect(envelopeOf({ headers, sizeBytes }).segments).toEqual(segments);
+  expect(() => envelopeOf({ headers, sizeBytes: sizeBytes + 1 })).toThrow("is invalid");
 });

@@ -7,10 +7,10 @@ import { adviseOnLock } from "../../../core/base/container-advice.ts";
 import { isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
 import { MIB } from "../../../core/limits.ts";
 import { endProcess } from "../../runtime/runtime.ts";
+import { fileStampOf } from "../files/directory-stamp.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { copyDurably, shareOwner } from "../files/file-copy.ts";
 import { fileFailure, systemCode } from "../files/file-failure.ts";
-import { fingerprintOf } from "../files/fingerprint.ts";
 import { heldClaims, requireClaim } from "../files/held-claims.ts";
 import { type Volume, volumeOf } from "../files/volume.ts";
 import { CLAIM_FILE, ClaimFile, type ClaimLocation } from "./claim-file.ts";
@@ -34,10 +34,10 @@ export function claimDirectory(path: string, lock: string, volume: Volume = volu
   if (volume.kind === "local") return () => undefined;
   const directory = resolve(path);
   const location = { directory, isDirect: /^(nfs|cifs|smb)/.test(volume.type) };
-  const fingerprint = fingerprintOf(lock);
-  const name = `${encodeURIComponent(hostname())} ${randomBytes(16).toString("hex")} ${fingerprint ?? "unknown"}`;
+  const stamp = fileStampOf(lock);
+  const name = `${encodeURIComponent(hostname())} ${randomBytes(16).toString("hex")} ${stamp ?? "unknown"}`;
   // If the owner had locked the same file in the same kernel, the caller's lock proves that it has ended.
-  const hasEnded = (owner: string): boolean => fingerprint !== undefined && owner.endsWith(` ${fingerprint}`);
+  const hasEnded = (owner: string): boolean => stamp !== undefined && owner.endsWith(` ${stamp}`);
   using file = new ClaimFile(location, true);
   unlessFailing(() => shareOwner(lock, join(directory, CLAIM_FILE)));
   const former = volume.kind === "fuse" ? file.read().owner : "";
@@ -69,7 +69,7 @@ export function areClaimedElsewhere(directories: readonly string[]): boolean {
     .filter((directory) => existsSync(join(directory, CLAIM_FILE)))
     .flatMap((directory) => {
       using file = new ClaimFile({ directory, isDirect: false });
-      const bootAndDevice = fingerprintOf(join(directory, CLAIM_FILE))?.split(" ", 2).join(" ") ?? "unknown";
+      const bootAndDevice = fileStampOf(join(directory, CLAIM_FILE))?.split(" ", 2).join(" ") ?? "unknown";
       return holderIn(file.read())?.concat(" ").includes(` ${bootAndDevice} `) ?? [];
     });
   return areOwn.length > 0 && !areOwn.includes(true);

@@ -7,8 +7,8 @@ import { LOCK } from "../data-dir.ts";
 import { isChunkName, sealedNameOf } from "../datanode/chunk-files.ts";
 import { NODE_MIGRATIONS } from "../datanode/node-schema.ts";
 import { AUDIT_FILE_NAME } from "../files/audit-files.ts";
+import { DIRECTORY_STAMP_FILE } from "../files/directory-stamp.ts";
 import { systemCode } from "../files/file-failure.ts";
-import { FINGERPRINT_FILE } from "../files/fingerprint.ts";
 import { type ServerRole, TEMPORARY_IDENTITY } from "../files/identity.ts";
 import { RESERVE_FILE } from "../files/reserve.ts";
 import { SECRET_FILES } from "../files/server-keys.ts";
@@ -51,7 +51,7 @@ const CLEAR_FILES: readonly string[] = [
   TEMPORARY_IDENTITY,
   LOCK,
   CLAIM_FILE,
-  FINGERPRINT_FILE,
+  DIRECTORY_STAMP_FILE,
   RESERVE_FILE,
   "last-seen.json",
 ];

@@ -2,8 +2,8 @@
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import { QdfsError } from "../../../core/base/errors.ts";
+import { DIRECTORY_STAMP_FILE } from "./directory-stamp.ts";
 import { systemCode } from "./file-failure.ts";
-import { FINGERPRINT_FILE } from "./fingerprint.ts";
 import { readIdentity } from "./identity.ts";
 
 export function directoryRemoved(path: string): QdfsError {
@@ -26,7 +26,7 @@ export function watchRemoval(directory: string): () => boolean {
     try {
       const stamp = stampOf("identity.json");
       // The loss of one small file is no reason to stop serving the data.
-      if (stamp === undefined) return stampOf(FINGERPRINT_FILE) === undefined;
+      if (stamp === undefined) return stampOf(DIRECTORY_STAMP_FILE) === undefined;
       if (stamp === checkedStamp) return false;
       const diskId = readIdentity(directory)?.diskId;
       ownDiskId ??= diskId;

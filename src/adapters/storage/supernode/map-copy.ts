@@ -9,9 +9,9 @@ import { existsSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { codecOf, mapCodec } from "../../../core/wire/codec.ts";
 import type { ClusterMap, StoredVote } from "../../../core/wire/generated/messages.ts";
+import { DIRECTORY_STAMP_FILE, wasCopied } from "../files/directory-stamp.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { fileFailure, systemCode } from "../files/file-failure.ts";
-import { FINGERPRINT_FILE, wasCopied } from "../files/fingerprint.ts";
 import { requireClaim } from "../files/held-claims.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { replaceSmallFile } from "../files/small-file.ts";
@@ -84,10 +84,10 @@ export function readMapCopy(directory: string, key: SealingKey | undefined): Map
   return { map, vote: voteCodec.decode(body.subarray(mapEnd)), isBackup: (flags & BACKUP) !== 0 };
 }
 
-/** Every SuperNode writes the fingerprint when it begins to serve. One that keeps a copy without KEPT writes that afterwards. */
+/** Every SuperNode writes the stamp when it begins to serve. One that keeps a copy without KEPT writes that afterwards. */
 function hasServedSinceCopy(directory: string): boolean {
   const timeOf = (name: string): number => statSync(join(directory, name), { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  const lagMs = timeOf(FINGERPRINT_FILE) - timeOf(MAP_COPY);
+  const lagMs = timeOf(DIRECTORY_STAMP_FILE) - timeOf(MAP_COPY);
   const isCopied = (): boolean => !existsSync(join(directory, "lock.db")) || wasCopied(directory, "lock.db");
   return lagMs > 0 && !(lagMs < COPYING_MS && isCopied());
 }

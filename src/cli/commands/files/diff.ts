@@ -9,7 +9,7 @@ import { isMarker } from "../../../core/base/register-name.ts";
 import { oneLine } from "../../../core/base/text.ts";
 import { formatSize } from "../../../core/base/units.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
-import { refuseSealed } from "../../../core/register/sealed.ts";
+import { refuseCustomerKey } from "../../../core/register/customer-key.ts";
 import { isLocalDirectory, readWholeContent, withLocalFile } from "../../../host/local/local-source.ts";
 import { ClusterSide } from "../../../host/sync/cluster-side.ts";
 import { checksumOfContent, comparisons } from "../../../host/sync/compare.ts";
@@ -183,7 +183,7 @@ async function clusterFile(client: Client, output: Output, file: TypedFile): Pro
     const { path, version, body } = await followLinks(found, (target) =>
       onVersion(client, output, { path: target, version: 0 }, get),
     );
-    refuseSealed(path, version);
+    refuseCustomerKey(path, version);
     const { sizeBytes, version: number } = version;
     const checksum = async () =>
       version.checksum || (await checksumOfContent((await client.get(path, { version: number })).passingBody));

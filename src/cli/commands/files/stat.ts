@@ -7,7 +7,7 @@ import { parseVersionedPath, typedName } from "../../../core/base/path.ts";
 import { formatCopies, formatCount, formatMany, formatSize, formatTime, isoTime } from "../../../core/base/units.ts";
 import { formatAuthor } from "../../../core/cluster/accounts.ts";
 import { withPlace } from "../../../core/cluster/membership/places.ts";
-import { isSealed } from "../../../core/register/sealed.ts";
+import { hasCustomerKey } from "../../../core/register/customer-key.ts";
 import { formatSafety, formatShards } from "../../../core/views/copies.ts";
 import { Kind, type Version } from "../../../core/wire/generated/messages.ts";
 import { PERMISSION_BITS } from "../../../host/local/local-source.ts";
@@ -66,7 +66,7 @@ function rowOf(stat: Stat): object {
     operation: operationOf(head),
     sizeBytes: head.sizeBytes,
     checksum: head.checksum,
-    encryption: isSealed(head) ? "SSE-C" : undefined,
+    encryption: hasCustomerKey(head) ? "SSE-C" : undefined,
     modifiedAt: isoTime(head.modifiedAtMs),
     writtenAt: isoTime(head.writtenAtMs),
     contentType: head.contentType,
@@ -95,7 +95,9 @@ function formatStat({ map }: Client, stat: Stat, safety: readonly string[]): str
     ["operation", operationOf(head)],
     ["size", `${formatSize(head.sizeBytes)} (${formatCount(head.sizeBytes)} bytes, ${chunks})`],
     ["checksum", head.checksum],
-    ...(isSealed(head) ? [["encryption", "a client's key (SSE-C); checksums are those of the encrypted bytes"] as const] : []),
+    ...(hasCustomerKey(head)
+      ? [["encryption", "a client's key (SSE-C); checksums are those of the encrypted bytes"] as const]
+      : []),
     ["modified", formatTime(head.modifiedAtMs)],
     ["written", `${formatTime(head.writtenAtMs)}${head.by === "" ? "" : ` by ${formatAuthor(head.by)}`}`],
     ["mode", head.mode === 0 ? "-" : octal(head.mode)],

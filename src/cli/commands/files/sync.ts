@@ -138,7 +138,7 @@ export class SyncCommand extends WriteCommand {
         same: this.byChecksum ? "content and mode" : "content and time",
         known,
         delete: this.deletes,
-        keepsSealed: true,
+        keepsCustomerKeyFiles: true,
         dryRun: this.dryRun,
         lacks,
       });

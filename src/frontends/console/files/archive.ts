@@ -7,7 +7,7 @@ import { baseName } from "../../../core/base/path.ts";
 import { isMarker, markerOf, unmarked } from "../../../core/base/register-name.ts";
 import { directoryBytesOf, type ZipEntry, zipStream } from "../../../core/base/zip/zip-writer.ts";
 import { MIB } from "../../../core/limits.ts";
-import { isSealedRefusal, refuseSealed } from "../../../core/register/sealed.ts";
+import { isCustomerKeyRefusal, refuseCustomerKey } from "../../../core/register/customer-key.ts";
 import { type Outcome, outcomeOf, recordObject } from "../../s3/log/request-record.ts";
 import { type Reservation, requestMemory } from "../../s3/request-memory.ts";
 import { LEFT_OUT_NAME, type PreparedZip } from "../models/file-model.ts";
@@ -151,13 +151,13 @@ async function read(request: UncheckedRequest, path: string, name: string): Prom
     const { client, requireJudged } = await request.permit(onObject("GetObject", path));
     const { version, passingBody: body } = await client.get(path);
     requireJudged(path, version);
-    refuseSealed(path, version);
+    refuseCustomerKey(path, version);
     log();
     return { name, sizeBytes: version.sizeBytes, modifiedAtMs: version.modifiedAtMs, content: body };
   } catch (thrown) {
     const error = asConsoleError(thrown);
     log(outcomeOf(error, "console"));
-    if (isSealedRefusal(error)) return "it is encrypted with a client's key (SSE-C)";
+    if (isCustomerKeyRefusal(error)) return "it is encrypted with a client's key (SSE-C)";
     if (codeOf(error) === "ACCESS_DENIED") return "you may not read it";
     if (codeOf(error) === "NOT_FOUND") return "it does not exist any more";
     throw error;

@@ -10,7 +10,7 @@ import { copyOf } from "../../../core/base/memory/buffer-pool.ts";
 import { baseName } from "../../../core/base/path.ts";
 import { parseCount } from "../../../core/base/units.ts";
 import { KIB, MIB } from "../../../core/limits.ts";
-import { refuseSealed } from "../../../core/register/sealed.ts";
+import { refuseCustomerKey } from "../../../core/register/customer-key.ts";
 import type { Version } from "../../../core/wire/generated/messages.ts";
 import { type Reservation, requestMemory } from "../../s3/request-memory.ts";
 import { contentTypeOf } from "../../s3-protocol/attributes.ts";
@@ -55,7 +55,7 @@ export function mediaOf(path: string, version: Pick<Version, "contentType">): Me
 export async function download(request: ConsoleRequest, path: string, version: number): Promise<Response> {
   const found = await request.client.get(path, { version });
   request.requireJudged(path, found.version);
-  refuseSealed(path, found.version);
+  refuseCustomerKey(path, found.version);
   if (version !== 0) await recordVersion(request, found.version);
   return await contentAnswer(request, path, found.passingBody, {
     ...attachment(baseName(path)),
@@ -69,7 +69,7 @@ export async function preview(request: ConsoleRequest, path: string, version: nu
   const whole = await request.client.get(path, { version });
   const found = whole.version.sizeBytes === 0 ? whole : whole.withRange({ start: 0, end });
   request.requireJudged(path, found.version);
-  refuseSealed(path, found.version);
+  refuseCustomerKey(path, found.version);
   if (version !== 0) await recordVersion(request, found.version);
   return await contentAnswer(request, path, found.passingBody, {
     ...attachment(baseName(path)),
@@ -86,7 +86,7 @@ export async function view(request: ConsoleRequest, path: string, expected: numb
   const found = await client.get(path);
   const current = found.version;
   request.requireJudged(path, current);
-  refuseSealed(path, current);
+  refuseCustomerKey(path, current);
   const { version, sizeBytes } = current;
   if (version !== expected) throw new QdfsError("VERSION_DIFFERS", `${path} has changed`, { path });
   const media = mediaOf(path, current);

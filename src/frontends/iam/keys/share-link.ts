@@ -8,7 +8,7 @@ import { uriEncoded } from "../../../core/base/uri.ts";
 import { parseGatewayUrl } from "../../../core/base/web-address.ts";
 import { S3_PRESIGNED_SEC_MAX } from "../../../core/limits.ts";
 import type { Runtime } from "../../../core/ports.ts";
-import { refuseSealed } from "../../../core/register/sealed.ts";
+import { refuseCustomerKey } from "../../../core/register/customer-key.ts";
 import { contentTypeOf } from "../../s3-protocol/attributes.ts";
 import type { AccessKey } from "./open-keys.ts";
 import { S3Keys } from "./s3-keys.ts";
@@ -35,7 +35,7 @@ export interface ShareLink {
   readonly untilMs: number;
 }
 
-/** @throws QdfsError BAD_USAGE, NOT_FOUND, ACCESS_DENIED: the client may not read the file; NOT_ALLOWED: it is sealed */
+/** @throws QdfsError BAD_USAGE, NOT_FOUND, ACCESS_DENIED: the client may not read the file; NOT_ALLOWED: it has a client's key */
 export async function shareLink(
   client: Client,
   runtime: Pick<Runtime, "clock" | "random">,
@@ -47,7 +47,7 @@ export async function shareLink(
     throw new QdfsError("BAD_USAGE", `a link lasts from 1 s to ${formatDuration(S3_PRESIGNED_SEC_MAX * 1_000)}`);
   if (!/^[\w.-]+$/.test(region)) throw new QdfsError("BAD_USAGE", `${JSON.stringify(region)} is not a region, such as us-east-1`);
   const { version } = await client.stat(path);
-  refuseSealed(path, version);
+  refuseCustomerKey(path, version);
   const segments = path.split("/");
   const [, bucket = "", name] = segments;
   if (name === undefined || bucket === "")

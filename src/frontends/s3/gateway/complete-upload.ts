@@ -4,7 +4,7 @@ import type { Part } from "../../../client/files/multipart.ts";
 import type { FileVersion } from "../../../client/types.ts";
 import { lostRace } from "../../../core/base/errors.ts";
 import { PARTS_MAX } from "../../../core/limits.ts";
-import { isSealed, SEALED } from "../../../core/register/sealed.ts";
+import { hasCustomerKey, KEY_ENVELOPE } from "../../../core/register/customer-key.ts";
 import type { Version } from "../../../core/wire/generated/messages.ts";
 import { ObjectWrite, WRITE_RULES } from "../../buckets/object-writes.ts";
 import { ifUnchanged } from "../../buckets/unchanged.ts";
@@ -32,11 +32,11 @@ import {
 } from "../../s3-protocol/checksums.ts";
 import { canRead } from "../../s3-protocol/client-exceptions.ts";
 import { customerKeyHeaders } from "../../s3-protocol/customer-key.ts";
+import { envelopeOf, formatEnvelope, type ObjectKey } from "../../s3-protocol/customer-key-content.ts";
 import { kmsLabelIn } from "../../s3-protocol/kms-label.ts";
 import type { XmlNode } from "../../s3-protocol/parse-xml.ts";
 import { fits, withinLimit, withPartChecksums } from "../../s3-protocol/part-checksums.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
-import { formatSeal, type ObjectKey, sealOf } from "../../s3-protocol/sealed-content.ts";
 import { header, nameOf } from "../../s3-protocol/target.ts";
 import { oneOf } from "../../s3-protocol/values.ts";
 import { xml } from "../../s3-protocol/xml.ts";
@@ -83,7 +83,7 @@ function chosenParts(
       throw new S3Error("InvalidPart", "A part was not uploaded, or has a different ETag.", { PartNumber: number, ETag: etag });
     const known = withKnownChecksums(part.version, key);
     const own: Record<string, string> = { Size: String(known.sizeBytes), ...checksumElements(known.headers) };
-    const compared = isSealed(known) ? /^Size/ : /^(?:Size|Checksum)/;
+    const compared = hasCustomerKey(known) ? /^Size/ : /^(?:Size|Checksum)/;
     const differing = element.children.find(({ name, text }) => compared.test(name) && text !== "" && text !== own[name]);
     if (differing === undefined) return part;
     throw new S3Error("InvalidPart", `A part was not uploaded with this ${differing.name}.`, { PartNumber: number });
@@ -147,7 +147,7 @@ async function complete(call: Call, named: readonly Named[], before: FileVersion
     await write.requireRoom(sizeBytes);
     const copied = versions.some((part) => part.headers[MADE_BY]) && { [MADE_BY]: "CompleteMultipartUpload" };
     const plain = await headersOfObject({ ...kept, ...copied, [UPLOAD]: upload.id }, checksums, versions);
-    const headers = withSealOfParts(plain, begun, parts, key);
+    const headers = withEnvelopeOfParts(plain, begun, parts, key);
     const attributes = { contentType, metadata, modifiedAtMs: modifiedBefore(begun), headers };
     const done = await conditionally(withConditionsOf(begun, call), path, (condition = ifUnchanged(before)) =>
       client.uploads.complete(upload, parts, attributes, { ...condition, by }),
@@ -174,20 +174,22 @@ async function headersOfObject(
   return fits(withDefault) ? withDefault : withinLimit(headers);
 }
 
-/** An object's seal has the key of its upload, and the segments of its parts. Without the client's key, it has no checksums. */
-function withSealOfParts(
+/**
+ * An object's envelope has the key of its upload, and the segments of its parts. Without the client's key, it has no checksums.
+ */
+function withEnvelopeOfParts(
   headers: Version["headers"],
   begun: Version,
   parts: readonly Part[],
   key: ObjectKey | undefined,
 ): Version["headers"] {
-  const seal = sealOf(begun);
-  const plainPart = seal && parts.find(({ version }) => !isSealed(version));
+  const envelope = envelopeOf(begun);
+  const plainPart = envelope && parts.find(({ version }) => !hasCustomerKey(version));
   if (plainPart)
     throw new S3Error("InvalidPart", "A part was uploaded without the client's key.", { PartNumber: plainPart.number });
-  if (seal === undefined) return headers;
-  const segments = parts.flatMap(({ version }) => sealOf(version)?.segments ?? []);
-  return key?.sealHeaders(headers, segments) ?? { ...headers, [SEALED]: formatSeal({ ...seal, segments }) };
+  if (envelope === undefined) return headers;
+  const segments = parts.flatMap(({ version }) => envelopeOf(version)?.segments ?? []);
+  return key?.withEnvelope(headers, segments) ?? { ...headers, [KEY_ENVELOPE]: formatEnvelope({ ...envelope, segments }) };
 }
 
 /** Adds the preconditions (If-Match, If-None-Match) that were sent with CreateMultipartUpload to the request's headers. */
@@ -207,7 +209,7 @@ async function completed(
 ): Promise<S3Response> {
   const { request, origin } = call;
   const { headers } = withKnownChecksums(made, call.customerKey && requireKeyOf(call, made));
-  const encryption = isSealed(made) ? customerKeyHeaders(call.customerKey) : kmsLabelIn(headers);
+  const encryption = hasCustomerKey(made) ? customerKeyHeaders(call.customerKey) : kmsLabelIn(headers);
   const etag = `"${headers.etag}"`;
   return {
     headers: { etag, ...encryption, ...(await expirationHeaders(call, made)), ...done },

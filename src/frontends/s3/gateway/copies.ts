@@ -34,10 +34,10 @@ import {
   parseAlgorithm,
 } from "../../s3-protocol/checksums.ts";
 import { CUSTOMER_KEY, SOURCE_KEY } from "../../s3-protocol/customer-key.ts";
+import { envelopeOf, type KeyEnvelope, type ObjectKey } from "../../s3-protocol/customer-key-content.ts";
 import { KMS_LABEL } from "../../s3-protocol/kms-label.ts";
 import { withinLimit } from "../../s3-protocol/part-checksums.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
-import { type ObjectKey, type Seal, sealOf } from "../../s3-protocol/sealed-content.ts";
 import { copySource, header, nameOf, type Target } from "../../s3-protocol/target.ts";
 import { oneOf } from "../../s3-protocol/values.ts";
 import { xml } from "../../s3-protocol/xml.ts";
@@ -60,7 +60,7 @@ interface Source {
   readonly headers: Readonly<Record<string, string>>;
   /** Both are undefined unless the source is encrypted with a client's key. */
   readonly key: ObjectKey | undefined;
-  readonly seal: Seal | undefined;
+  readonly envelope: KeyEnvelope | undefined;
 }
 
 /**
@@ -74,11 +74,11 @@ export async function sourceVersion(call: Call, source: Target, into: "object" |
     if (!(error instanceof S3Error) || error.code !== "MethodNotAllowed") throw error;
     throw new S3Error("InvalidRequest", "The source of a copy may not be a delete marker.");
   });
-  const seal = sealOf(stored.version);
-  const sharesKey = into === "part" && seal !== undefined && call.sourceKey === undefined;
+  const envelope = envelopeOf(stored.version);
+  const sharesKey = into === "part" && envelope !== undefined && call.sourceKey === undefined;
   const key = requireKeyOf(call, stored.version, sharesKey ? "customerKey" : "sourceKey");
   const found = decrypted(stored, key);
-  const opened = { found, key, seal };
+  const opened = { found, key, envelope };
   checkConditions(call, found.version, "x-amz-copy-source-");
   if (source.atMs !== undefined) return { ...opened, headers: {} };
   const id = idOf(await call.buckets.versioned(source.bucket), found.version);
@@ -174,11 +174,11 @@ interface Copied {
 }
 
 /** Makes a copy that shares the stored bytes of its source. If they are encrypted, only the object's key is wrapped anew. */
-async function share(call: Call, { found, key, seal }: Source, wanted: Wanted, condition?: Condition): Promise<Copied> {
+async function share(call: Call, { found, key, envelope }: Source, wanted: Wanted, condition?: Condition): Promise<Copied> {
   const { client, request, customerKey, by } = call;
   const rewrapped = customerKey && key?.wrappedBy(customerKey);
   const written = rewrapped ? { ...wanted.headers, etag: rewrapped.keyedEtag(etagOf(found.version)) } : wanted.headers;
-  const attributes = { ...wanted, headers: rewrapped && seal ? rewrapped.sealHeaders(written, seal.segments) : written };
+  const attributes = { ...wanted, headers: rewrapped && envelope ? rewrapped.withEnvelope(written, envelope.segments) : written };
   const done = await client.copy(found.path, nameOf(request), { ...condition, by, version: found.version.version, attributes });
   return { done, written };
 }
@@ -189,8 +189,8 @@ async function rewrite(call: Call, { found }: Source, wanted: Wanted, condition?
   const { sizeBytes } = found.version;
   const { content, digests } = hashedContent(found.passingBody, sizeBytes, checksumAlgorithmOf(call, found.version));
   const key = newObjectKey(call);
-  const { body, sealed } = storedForm(content, key);
-  const headers = () => sealed({ ...wanted.headers, ...digests });
+  const { body, encryptedHeaders } = storedForm(content, key);
+  const headers = () => encryptedHeaders({ ...wanted.headers, ...digests });
   const done = await client.put(nameOf(request), body, { ...wanted, ...condition, sizeHintBytes: sizeBytes, by, headers });
   return { done, written: { ...wanted.headers, ...digests, ...(key && { etag: key.keyedEtag(digests.etag ?? "") }) } };
 }

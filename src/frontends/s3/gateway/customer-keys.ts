@@ -1,11 +1,11 @@
-/** When requests need a client's key (SSE-C), and what they see with it. s3-protocol/sealed-content.ts has the cipher. */
+/** When requests need a client's key (SSE-C), and what they see with it. s3-protocol/customer-key-content.ts has the cipher. */
 import type { FoundFile } from "../../../client/files/get.ts";
 import type { FileVersion } from "../../../client/types.ts";
 import { DOWNLOAD_PIECE_BYTES, KIB } from "../../../core/limits.ts";
 import { CUSTOMER_KEY, CUSTOMER_KEY_HEADERS, parseCustomerKey, SOURCE_KEY_HEADERS } from "../../s3-protocol/customer-key.ts";
+import { type Encrypting, envelopeOf, ObjectKey } from "../../s3-protocol/customer-key-content.ts";
 import type { S3Request } from "../../s3-protocol/request.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
-import { type Encrypting, ObjectKey, sealOf } from "../../s3-protocol/sealed-content.ts";
 import type { Call } from "./call.ts";
 import { ENCRYPTION_HEADERS } from "./encryption.ts";
 
@@ -38,16 +38,16 @@ export function requireKeyOf(
   sent: "customerKey" | "sourceKey" = "customerKey",
 ): ObjectKey | undefined {
   const key = call[sent];
-  const seal = sealOf(stored);
-  if (seal === undefined && key === undefined) return undefined;
-  if (seal === undefined) throw new S3Error("InvalidRequest", "The encryption parameters are not applicable to this object.");
+  const envelope = envelopeOf(stored);
+  if (envelope === undefined && key === undefined) return undefined;
+  if (envelope === undefined) throw new S3Error("InvalidRequest", "The encryption parameters are not applicable to this object.");
   // Programs, such as imports, recognize the first words.
   if (key === undefined)
     throw new S3Error(
       "InvalidRequest",
       "The object was stored using a form of Server Side Encryption. The request needs the client's key (SSE-C) that was used for it.",
     );
-  const objectKey = ObjectKey.unwrap(seal, key, call.random);
+  const objectKey = ObjectKey.unwrap(envelope, key, call.random);
   if (objectKey === undefined) throw new S3Error("AccessDenied", "The object is encrypted with another key (SSE-C).");
   return objectKey;
 }
@@ -59,14 +59,14 @@ export function openedVersion<Version extends Stored>(call: Call, stored: Versio
 
 /** A whole file, as it was before its encryption. It never goes by zero copy, which sends bytes as they are stored. */
 export function decrypted(whole: FoundFile, key: ObjectKey | undefined, memory?: Call["memory"]): FoundFile {
-  const seal = key && sealOf(whole.version);
-  if (key === undefined || seal === undefined) return whole;
+  const envelope = key && envelopeOf(whole.version);
+  if (key === undefined || envelope === undefined) return whole;
   const version = key.open(whole.version);
   const isRoomy = version.sizeBytes > LARGE_PIECE_BYTES && memory?.addIfPlentiful(LARGE_PIECE_BYTES - DOWNLOAD_PIECE_BYTES);
   const from = (stored: FoundFile, startByte: number): FoundFile => {
     const passingBody = key.decrypt(
       stored.passingBody,
-      seal,
+      envelope,
       startByte,
       true,
       isRoomy ? LARGE_PIECE_BYTES : DOWNLOAD_PIECE_BYTES,
@@ -74,7 +74,7 @@ export function decrypted(whole: FoundFile, key: ObjectKey | undefined, memory?:
     return {
       ...stored,
       version,
-      body: key.decrypt(stored.passingBody, seal, startByte, false),
+      body: key.decrypt(stored.passingBody, envelope, startByte, false),
       passingBody,
       zeroCopyBody: () => passingBody,
       withRange: (range) => from(stored.withRange(range), range.start),
@@ -85,7 +85,7 @@ export function decrypted(whole: FoundFile, key: ObjectKey | undefined, memory?:
 
 /** What is stored of a body: it is encrypted if there is a key. */
 export function storedForm(body: AsyncIterable<Uint8Array>, key: ObjectKey | undefined): Encrypting {
-  return key?.encrypt(body) ?? { body, sealed: (headers) => headers };
+  return key?.encrypt(body) ?? { body, encryptedHeaders: (headers) => headers };
 }
 
 /** A key for the object that the request creates, if it is to be encrypted. */

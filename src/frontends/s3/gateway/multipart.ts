@@ -1,10 +1,10 @@
 /** Multipart uploads, except their completion (complete-upload.ts). client/files/multipart.ts explains how they work. */
 
-import type { ByteRange } from "../../../client/chunks/download.ts";
 import type { MultipartUpload, OpenUpload } from "../../../client/files/multipart.ts";
+import type { ByteRange } from "../../../core/base/byte-range.ts";
 import { codeOf } from "../../../core/base/errors.ts";
 import { PARTS_MAX } from "../../../core/limits.ts";
-import { isSealed } from "../../../core/register/sealed.ts";
+import { hasCustomerKey } from "../../../core/register/customer-key.ts";
 import type { Version } from "../../../core/wire/generated/messages.ts";
 import { labelElements } from "../../../core/wire/object-labels.ts";
 import { requireComplete } from "../../buckets/buckets.ts";
@@ -26,9 +26,9 @@ import {
   isJoinable,
   parseAlgorithm,
 } from "../../s3-protocol/checksums.ts";
+import { type ObjectKey, withoutChecksums } from "../../s3-protocol/customer-key-content.ts";
 import { type KmsLabel, kmsLabelIn } from "../../s3-protocol/kms-label.ts";
 import { invalidValue, S3Error } from "../../s3-protocol/s3-error.ts";
-import { type ObjectKey, withoutChecksums } from "../../s3-protocol/sealed-content.ts";
 import { copySource, header, nameOf } from "../../s3-protocol/target.ts";
 import { oneOf } from "../../s3-protocol/values.ts";
 import { xml } from "../../s3-protocol/xml.ts";
@@ -83,7 +83,7 @@ export async function createMultipartUpload(call: Call): Promise<S3Response> {
   const acl = await aclHeaders(call, settings);
   const begun = { ...attributes.headers, ...lock, ...acl, ...headers, ...conditions };
   checkAttributeSizes({ ...attributes, headers: { ...begun, ...addedByCompletion(parseAlgorithm(headers[ALGORITHM])) } });
-  const stored = newObjectKey(call)?.sealHeaders(begun, []) ?? begun;
+  const stored = newObjectKey(call)?.withEnvelope(begun, []) ?? begun;
   const { id } = await client.uploads.begin(nameOf(request), { ...attributes, headers: stored }, by);
   const result = { Bucket: request.bucket, Key: request.key, UploadId: id };
   return {
@@ -143,7 +143,7 @@ export function withKnownChecksums<Stored extends Pick<Version, "headers" | "siz
   stored: Stored,
   key: ObjectKey | undefined,
 ): Stored {
-  return isSealed(stored) ? (key?.open(stored) ?? { ...stored, headers: withoutChecksums(stored.headers) }) : stored;
+  return hasCustomerKey(stored) ? (key?.open(stored) ?? { ...stored, headers: withoutChecksums(stored.headers) }) : stored;
 }
 
 export async function uploadPart(call: Call): Promise<S3Response> {
@@ -153,12 +153,12 @@ export async function uploadPart(call: Call): Promise<S3Response> {
     const payload = call.payload(algorithm);
     checkSize(payload.sizeBytes);
     const write = await ObjectWrite.begin(call, WRITE_RULES.s3, nameOf(call.request));
-    const { body, sealed } = storedForm(await write.withinQuota(payload.body, payload.sizeBytes), key);
+    const { body, encryptedHeaders } = storedForm(await write.withinQuota(payload.body, payload.sizeBytes), key);
     if (key !== undefined) payload.waiveMd5();
     const written = () => {
       const { md5, checksums } = payload.summary();
       // The ETag is a keyed hash of this text. It depends on the content, so all attempts to send a part get the same one.
-      return sealed({ ...checksums, etag: md5 ?? JSON.stringify([payload.sizeBytes, checksums]) });
+      return encryptedHeaders({ ...checksums, etag: md5 ?? JSON.stringify([payload.sizeBytes, checksums]) });
     };
     const options = { sizeHintBytes: payload.sizeBytes, hasEtag: true, headers: written };
     const { version } = await call.client.uploads.put(upload, number, body, options);
@@ -181,7 +181,7 @@ export async function uploadPartCopy(call: Call): Promise<S3Response> {
     const { algorithm, label, key } = await readUploadChoices(call, upload);
     const { content, digests } = hashedContent(body, sizeHintBytes, algorithm);
     const stored = storedForm(content, key);
-    const written = () => stored.sealed({ ...digests, [MADE_BY]: "Copy" });
+    const written = () => stored.encryptedHeaders({ ...digests, [MADE_BY]: "Copy" });
     const copied = { source: found, startByte: range?.start ?? 0, sizeBytes: sizeHintBytes, content };
     // Only plain bytes can be shared with a plain part.
     const { version: part } =

@@ -134,11 +134,11 @@ async function storeBody(call: Call, upload: ObjectUpload, plain: Payload["body"
   const { path, payload, attributes } = upload;
   const size = { sizeHintBytes: payload.sizeBytes, isSizeExact: true, isRarelyEdited: true };
   const key = newObjectKey(call);
-  const { body, sealed } = storedForm(plain, key);
-  // As in Amazon S3, the ETag need not be an MD5 with SSE-KMS. With a client's key, `sealed` replaces it anyway.
+  const { body, encryptedHeaders } = storedForm(plain, key);
+  // As in Amazon S3, the ETag need not be an MD5 with SSE-KMS. With a client's key, `encryptedHeaders` replaces it anyway.
   let chosen: string | undefined;
   const etag = (): string => (chosen ??= payload.summary().md5 ?? call.random.hex(32) + (key === undefined ? NO_MD5 : ""));
-  const headers = () => sealed(storedHeaders(upload, etag(), payload.summary().checksums));
+  const headers = () => encryptedHeaders(storedHeaders(upload, etag(), payload.summary().checksums));
   const done = await conditionally(call, path, (condition) =>
     client.put(path, body, { ...attributes, ...condition, ...size, by, headers }),
   );

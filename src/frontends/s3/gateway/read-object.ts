@@ -5,14 +5,14 @@ import type { FoundFile } from "../../../client/files/get.ts";
 import type { FileVersion, ReadOptions } from "../../../client/types.ts";
 import { codeOf } from "../../../core/base/errors.ts";
 import { DOWNLOAD_PIECE_BYTES } from "../../../core/limits.ts";
+import { hasCustomerKey } from "../../../core/register/customer-key.ts";
 import { isInline } from "../../../core/register/head.ts";
-import { isSealed } from "../../../core/register/sealed.ts";
 import { CHECKSUM_TYPE, headersOf, PARTS, partSizes } from "../../s3-protocol/attributes.ts";
 import { customerKeyHeaders } from "../../s3-protocol/customer-key.ts";
+import { withoutChecksums } from "../../s3-protocol/customer-key-content.ts";
 import { partChecksums } from "../../s3-protocol/part-checksums.ts";
 import { invalidValue, S3Error } from "../../s3-protocol/s3-error.ts";
-import { withoutChecksums } from "../../s3-protocol/sealed-content.ts";
-import { SEAL_ID, STORED, sealDocumentOf, sealIdOf } from "../../s3-protocol/stored-bytes.ts";
+import { ENVELOPE_ID, envelopeDocumentOf, envelopeIdOf, STORED } from "../../s3-protocol/stored-bytes.ts";
 import { header, nameOf, targetOf } from "../../s3-protocol/target.ts";
 import { sourceOf } from "../webhooks/event-sources.ts";
 import { type Call, partNumber, type S3Response } from "./call.ts";
@@ -65,15 +65,18 @@ export async function getObject(call: Call): Promise<S3Response> {
       openVersion(call, target, consistency(call)),
     ]);
     const form = storedFormAsked(call);
-    if (form === "seal") return { headers: { "content-type": "application/json" }, body: sealDocumentOf(stored.version) };
-    const isAsStored = form === "content" && isSealed(stored.version);
+    if (form === "seal") return { headers: { "content-type": "application/json" }, body: envelopeDocumentOf(stored.version) };
+    const isAsStored = form === "content" && hasCustomerKey(stored.version);
     const found = isAsStored ? asStored(stored) : decrypted(stored, requireKeyOf(call, stored.version), call.memory);
     const periods = target.atMs === undefined ? (settings?.versioned ?? []) : [];
     checkConditions(call, found.version, "", versionHeaders(periods, found.version));
     const answer = part === undefined ? ranged(call, found, wanted) : onePart(call, found, part);
     const expiration = target.versionId === undefined ? await expirationHeaders(call, found.version) : undefined;
-    const seal = isAsStored && { ...customerKeyHeaders(undefined), [SEAL_ID]: sealIdOf(sealDocumentOf(stored.version)) };
-    const headers = { ...answer.headers, ...expiration, ...seal, ...versionHeaders(periods, found.version) };
+    const envelope = isAsStored && {
+      ...customerKeyHeaders(undefined),
+      [ENVELOPE_ID]: envelopeIdOf(envelopeDocumentOf(stored.version)),
+    };
+    const headers = { ...answer.headers, ...expiration, ...envelope, ...versionHeaders(periods, found.version) };
     const body = typeof answer.body === "object" ? { body: await withFirstPieceRead(answer.body) } : undefined;
     const how = call.request.method === "HEAD" ? "Head" : "Get";
     const read = {

@@ -3,7 +3,7 @@
 import type { ObjectAttributes } from "../../../client/objects.ts";
 import { textBytes } from "../../../core/base/bytes.ts";
 import { FILE_BYTES_MAX, HEADERS_BYTES_MAX, METADATA_BYTES_MAX } from "../../../core/limits.ts";
-import { headerBytes } from "../../../core/register/sealed.ts";
+import { headerBytes } from "../../../core/register/customer-key.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
 
 /** Placeholder for size checks, as long as the real MD5, which is known only after the upload. */

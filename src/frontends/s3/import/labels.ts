@@ -8,8 +8,8 @@ import { checksumOf } from "../../../core/base/checksum.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { LOCK, mayRelock, retainedUntilMs } from "../../../core/cluster/retention/locks.ts";
 import { HEADERS_BYTES_MAX } from "../../../core/limits.ts";
+import { headerBytes } from "../../../core/register/customer-key.ts";
 import { LASTING_HEADERS } from "../../../core/register/file-attributes.ts";
-import { headerBytes } from "../../../core/register/sealed.ts";
 import { IMPORTED, REDIRECT, TAGGING, tagsOf } from "../../s3-protocol/attributes.ts";
 import { MINIO_META } from "./attributes.ts";
 

@@ -8,7 +8,7 @@ import { type BucketSettings, rulesInForce } from "../../../core/bucket-settings
 import { expiresAtMs, isOldVersionExpired, type LifecycleRule, ruleApplies } from "../../../core/cluster/retention/lifecycle.ts";
 import { LOCK, retainedUntilMs, withoutLock } from "../../../core/cluster/retention/locks.ts";
 import { isKept } from "../../../core/cluster/retention/versioning.ts";
-import { SEALED } from "../../../core/register/sealed.ts";
+import { KEY_ENVELOPE } from "../../../core/register/customer-key.ts";
 import { Kind, type Version } from "../../../core/wire/generated/messages.ts";
 import { NULL, ownId, statusOf, storedId } from "../../../frontends/buckets/versions.ts";
 import { etagOf, originIn, originsIn } from "../../../frontends/s3-protocol/attributes.ts";
@@ -169,7 +169,7 @@ export function isSameContent(stored: Version, saved: SavedVersion): boolean {
 function isSame(stored: Version, saved: SavedVersion): boolean {
   const attributesOf = ({ contentType, metadata, mode, owner, headers }: Version | SavedVersion) => {
     const shown = Object.entries(withoutLock(headers)).filter(([name]) => !/^(?:etag$|x-qdfs-|x-amz-checksum-)/.test(name));
-    return [contentType, headers[SEALED], new Map(Object.entries(metadata)), mode, owner?.uid, owner?.gid, new Map(shown)];
+    return [contentType, headers[KEY_ENVELOPE], new Map(Object.entries(metadata)), mode, owner?.uid, owner?.gid, new Map(shown)];
   };
   if ((stored.kind === Kind.LINK) !== (saved.kind === "link")) return false;
   return isSameContent(stored, saved) && isDeepStrictEqual(attributesOf(stored), attributesOf(saved));

@@ -2,7 +2,7 @@
 
 import { freeBytes } from "../../../core/base/memory/free-bytes.ts";
 import { isMarker } from "../../../core/base/register-name.ts";
-import { isSealed } from "../../../core/register/sealed.ts";
+import { hasCustomerKey } from "../../../core/register/customer-key.ts";
 import type { Backup } from "../format/backup.ts";
 import { LISTS, type Line, type ListReference, padded } from "../format/records.ts";
 import { PackUsage } from "./pack-usage.ts";
@@ -48,7 +48,7 @@ export class ListWriter {
     this.#open.last = path;
     this.#open.lines.push(bytes);
     this.#open.length += bytes.length;
-    if (versions.some(isSealed)) this.#open.hasCustomerKeys = true;
+    if (versions.some(hasCustomerKey)) this.#open.hasCustomerKeys = true;
     if (!isMarker(path)) {
       this.totals.files += 1;
       this.totals.versions += versions.length;

@@ -2,19 +2,19 @@
 import { describe, expect, spyOn, test } from "bun:test";
 import { once } from "../../../src/core/base/bytes.ts";
 import { sha256 } from "../../../src/core/base/checksum.ts";
-import { fingerprintOf } from "../../../src/core/erasure/fingerprint.ts";
+import { chunkMacOf } from "../../../src/core/erasure/chunk-mac.ts";
 import { codeFrom } from "../../support/refusal.ts";
 import { after, BYTES, CHUNK, Cluster, mapOf, SHARD_BYTES, SHARDS, STRIPE } from "./scripted-cluster.ts";
 
 test("a fingerprint depends on the key, the length and every byte", () => {
   const contents = [BYTES, Uint8Array.of(...BYTES, 0), ...Array.from(BYTES, (byte, at) => BYTES.with(at, byte ^ 1))];
-  const fingerprints = ["a", "b"].flatMap((key) => contents.map((bytes) => fingerprintOf(bytes, key)));
+  const fingerprints = ["a", "b"].flatMap((key) => contents.map((bytes) => chunkMacOf(bytes, key)));
   expect(new Set(fingerprints).size).toBe(2 * contents.length);
 });
 
 test("the second replica does not take a digest that the first has miscomputed", async () => {
   const [cluster, digest] = [await after(1), "0".repeat(64)];
-  spyOn(cluster.at(1).digests, "known").mockReturnValue({ digest, key: "k", fingerprint: fingerprintOf(BYTES, `k${digest}`) });
+  spyOn(cluster.at(1).digests, "known").mockReturnValue({ digest, key: "k", fingerprint: chunkMacOf(BYTES, `k${digest}`) });
   await cluster.at(2).put(BYTES);
   await cluster.at(2).step();
   expect(cluster.at(2).stripeRecords.of(CHUNK).stripe.digest).toBe(STRIPE.digest);

@@ -9,29 +9,29 @@ import { systemCode } from "./file-failure.ts";
 import { requireClaim } from "./held-claims.ts";
 
 /** Holds `boot device inode birth` of the lock file. It is not flushed, because the boot ID changes after a power loss anyway. */
-export const FINGERPRINT_FILE = "place";
+export const DIRECTORY_STAMP_FILE = "place";
 
-export function hasSameFingerprint(directory: string, lock: string): boolean {
-  const fingerprint = fingerprintOf(join(directory, lock));
-  return fingerprint !== undefined && readText(join(directory, FINGERPRINT_FILE)) === fingerprint;
+export function hasSameStamp(directory: string, lock: string): boolean {
+  const stamp = fileStampOf(join(directory, lock));
+  return stamp !== undefined && readText(join(directory, DIRECTORY_STAMP_FILE)) === stamp;
 }
 
 /** Whether the lock file is another one than the last server used. A reboot may change the device, so that is not compared. */
 export function wasCopied(directory: string, lock: string): boolean {
-  const [stored, current] = [readText(join(directory, FINGERPRINT_FILE)), fingerprintOf(join(directory, lock))].map(
-    (fingerprint) => fingerprint?.match(/ \d+ \d+$/)?.[0],
+  const [stored, current] = [readText(join(directory, DIRECTORY_STAMP_FILE)), fileStampOf(join(directory, lock))].map(
+    (stamp) => stamp?.match(/ \d+ \d+$/)?.[0],
   );
   return stored !== undefined && current !== undefined && stored !== current;
 }
 
-/** Stores the directory's fingerprint. Call this only after admission: until then, another process may act for the disk. */
-export function saveFingerprint(directory: string, lock: string): void {
+/** Stores the directory's stamp. Call this only after admission: until then, another process may act for the disk. */
+export function saveStamp(directory: string, lock: string): void {
   requireClaim(directory);
-  writeFileSync(join(directory, FINGERPRINT_FILE), fingerprintOf(join(directory, lock)) ?? "");
+  writeFileSync(join(directory, DIRECTORY_STAMP_FILE), fileStampOf(join(directory, lock)) ?? "");
 }
 
 /** Identifies a file within the running kernel. */
-export function fingerprintOf(file: string): string | undefined {
+export function fileStampOf(file: string): string | undefined {
   const boot = bootId();
   if (boot === undefined) return undefined;
   const { dev, ino, birthtimeNs } = statSync(file, { bigint: true });

@@ -1,6 +1,6 @@
 /**
- * The cipher and the seal of content that is encrypted with a client's key (docs/internals/formats.md). Content uses AES-256-CTR,
- * so its size and its ranges stay as they are. A seal has five fields, with dots between them:
+ * The cipher and the key envelope of content that is encrypted with a client's key (docs/internals/formats.md). Content uses
+ * AES-256-CTR, so its size and its ranges stay as they are. An envelope has five fields, with dots between them:
  *
  *   1 . the object's key, wrapped by the client's . its checksums, encrypted . a nonce for each segment . their sizes
  *
@@ -14,7 +14,7 @@ import { QdfsError } from "../../core/base/errors.ts";
 import { freeBytes } from "../../core/base/memory/free-bytes.ts";
 import { DOWNLOAD_PIECE_BYTES } from "../../core/limits.ts";
 import type { Random } from "../../core/ports.ts";
-import { SEALED } from "../../core/register/sealed.ts";
+import { KEY_ENVELOPE } from "../../core/register/customer-key.ts";
 import { PARTS, partSizes, partsHeader } from "./attributes.ts";
 import { algorithmOf } from "./checksums.ts";
 import type { CustomerKey } from "./customer-key.ts";
@@ -37,16 +37,16 @@ export interface Segment {
   readonly sizeBytes: number;
 }
 
-export interface Seal {
+export interface KeyEnvelope {
   readonly wrappedKey: string;
   /** Empty: there are none. */
   readonly checksums: string;
   readonly segments: readonly Segment[];
 }
 
-/** The seal of a version, a part or an upload. Undefined: it has none. @throws QdfsError CORRUPT */
-export function sealOf({ headers, sizeBytes }: Pick<FileVersion, "headers" | "sizeBytes">): Seal | undefined {
-  const text = headers[SEALED];
+/** The envelope of a version, a part or an upload. Undefined: it has none. @throws QdfsError CORRUPT */
+export function envelopeOf({ headers, sizeBytes }: Pick<FileVersion, "headers" | "sizeBytes">): KeyEnvelope | undefined {
+  const text = headers[KEY_ENVELOPE];
   if (text === undefined) return undefined;
   const [format, wrappedKey = "", checksums = "", encodedNonces = "", runs = ""] = text.split(".");
   const nonces = Buffer.from(encodedNonces, "base64");
@@ -59,7 +59,7 @@ export function sealOf({ headers, sizeBytes }: Pick<FileVersion, "headers" | "si
   return { wrappedKey, checksums, segments: sizes.map((size, at) => ({ nonce: nonceAt(at), sizeBytes: size })) };
 }
 
-export function formatSeal({ wrappedKey, checksums, segments }: Seal): string {
+export function formatEnvelope({ wrappedKey, checksums, segments }: KeyEnvelope): string {
   const nonces = Buffer.concat(segments.map(({ nonce }) => nonce)).toString("base64");
   return [FORMAT, wrappedKey, checksums, nonces, partsHeader(segments.map(({ sizeBytes }) => sizeBytes))].join(".");
 }
@@ -74,7 +74,7 @@ export interface Encrypting {
   /** Each piece is valid only until the next one is requested. */
   readonly body: Pieces;
   /** The headers to store, given those of the plain content with its MD5 as `etag`. Call it once the body has ended. */
-  sealed(headers: Headers): Headers;
+  encryptedHeaders(headers: Headers): Headers;
 }
 
 /** The random key of one object. Copies that share the object's bytes share it, too. */
@@ -93,8 +93,8 @@ export class ObjectKey {
     return new ObjectKey(draw(random, KEY_BYTES), "", random).wrappedBy(key);
   }
 
-  /** Undefined: the seal was made with another key. */
-  static unwrap({ wrappedKey }: Seal, key: CustomerKey, random: Random): ObjectKey | undefined {
+  /** Undefined: the envelope was made with another key. */
+  static unwrap({ wrappedKey }: KeyEnvelope, key: CustomerKey, random: Random): ObjectKey | undefined {
     const secret = decryptText(key.secret, "object key", wrappedKey);
     return secret === undefined ? undefined : new ObjectKey(Buffer.from(secret, "base64"), wrappedKey, random);
   }
@@ -113,21 +113,21 @@ export class ObjectKey {
     return hash.slice(0, 32) + (/-\d+$/.exec(etag)?.[0] ?? "");
   }
 
-  /** Adds the seal to the headers, and moves their checksums into it. */
-  sealHeaders(headers: Headers, segments: readonly Segment[]): Headers {
+  /** Adds the envelope to the headers, and moves their checksums into it. */
+  withEnvelope(headers: Headers, segments: readonly Segment[]): Headers {
     const secret = Object.entries(headers).filter(([name]) => isChecksum(name));
     const checksums =
       secret.length === 0 ? "" : encryptText(this.#secret, "checksums", JSON.stringify(Object.fromEntries(secret)), this.#random);
     const hidden = Object.fromEntries(secret.map(([name]) => [name, HIDDEN_CHECKSUM]));
-    return { ...headers, ...hidden, [SEALED]: formatSeal({ wrappedKey: this.#wrapped, checksums, segments }) };
+    return { ...headers, ...hidden, [KEY_ENVELOPE]: formatEnvelope({ wrappedKey: this.#wrapped, checksums, segments }) };
   }
 
-  /** The version with its real checksums, and without its seal. @throws QdfsError CORRUPT */
+  /** The version with its real checksums, and without its envelope. @throws QdfsError CORRUPT */
   open<Stored extends Pick<FileVersion, "headers" | "sizeBytes">>(version: Stored): Stored {
-    const encrypted = sealOf(version)?.checksums;
+    const encrypted = envelopeOf(version)?.checksums;
     const checksums = encrypted ? decryptText(this.#secret, "checksums", encrypted) : "{}";
     if (checksums === undefined) throw damaged();
-    const { [SEALED]: _, ...others } = withoutChecksums(version.headers);
+    const { [KEY_ENVELOPE]: _, ...others } = withoutChecksums(version.headers);
     return { ...version, headers: { ...others, ...JSON.parse(checksums) } };
   }
 
@@ -145,9 +145,9 @@ export class ObjectKey {
         }
       }
     }
-    const sealed = (headers: Headers): Headers =>
-      this.sealHeaders({ ...headers, etag: this.keyedEtag(headers.etag ?? "") }, [{ nonce, sizeBytes }]);
-    return { body: body(), sealed };
+    const encryptedHeaders = (headers: Headers): Headers =>
+      this.withEnvelope({ ...headers, etag: this.keyedEtag(headers.etag ?? "") }, [{ nonce, sizeBytes }]);
+    return { body: body(), encryptedHeaders };
   }
 
   /**
@@ -156,7 +156,7 @@ export class ObjectKey {
    */
   async *decrypt(
     stored: Pieces,
-    { segments }: Seal,
+    { segments }: KeyEnvelope,
     startByte: number,
     isPassing: boolean,
     pieceBytes: number = DOWNLOAD_PIECE_BYTES,
@@ -224,5 +224,5 @@ function isChecksum(header: string): boolean {
 }
 
 function damaged(): QdfsError {
-  return new QdfsError("CORRUPT", `the header ${SEALED} of an encrypted object is invalid`);
+  return new QdfsError("CORRUPT", `the header ${KEY_ENVELOPE} of an encrypted object is invalid`);
 }
