@@ -26,8 +26,8 @@ function started(piecesMax = 8) {
   return { runtime, queue, add, hashed };
 }
 
-test("the kernel in the executable is the one that src/tools/md5-kernel.ts writes", () => {
-  expect(KERNEL_MODULE).toBe(assembleMd5Kernel());
+test("the kernel in the executable is the one that src/tools/md5-kernel.ts writes", async () => {
+  expect(KERNEL_MODULE).toBe(await assembleMd5Kernel());
 });
 
 test("messages of every length around the padding have the MD5 that the runtime computes", () => {
