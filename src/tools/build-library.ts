@@ -23,11 +23,15 @@ const AFTER_NODE_20 = [
   /\.(keys|values|entries)\(\)\.(map|flatMap|filter|find|some|every|reduce|take|toArray)\(/,
 ];
 
-/** For Node.js, the bundler prefers the CommonJS build of hash-wasm, from which it cannot drop the unused hashes. */
-const HASHES_AS_MODULE: Bun.BunPlugin = {
-  name: "hash-wasm as an ES module",
+/**
+ * For Node.js, the bundler prefers CommonJS builds. It cannot drop the unused hashes from that of hash-wasm, and does not find
+ * the parts of that of jsonc-parser.
+ */
+const AS_MODULES: Bun.BunPlugin = {
+  name: "packages as ES modules",
   setup(build) {
     build.onResolve({ filter: /^hash-wasm$/ }, () => ({ path: Bun.resolveSync("hash-wasm/dist/index.esm.js", ROOT) }));
+    build.onResolve({ filter: /^jsonc-parser$/ }, () => ({ path: Bun.resolveSync("jsonc-parser/lib/esm/main.js", ROOT) }));
   },
 };
 
@@ -38,7 +42,7 @@ async function bundle(): Promise<void> {
     outdir: TARGET,
     target: "node",
     metafile: true,
-    plugins: [HASHES_AS_MODULE],
+    plugins: [AS_MODULES],
     // grpc-js loads it only for services that we do not use.
     external: ["@grpc/proto-loader"],
     // Otherwise this machine's directories get into the bundle. grpc-js looks there for files that only its servers use.

@@ -4,8 +4,9 @@ import { connect, createServer, type Socket } from "node:net";
 import fc from "fast-check";
 import { realRuntime } from "../../src/adapters/runtime/runtime.ts";
 import { HttpBulkClient } from "../../src/adapters/transport/http/bulk-client.ts";
-import { chunkTarget, parseChunkPath, parseRange } from "../../src/adapters/transport/http/bulk-wire.ts";
+import { chunkTarget, parseChunkPath } from "../../src/adapters/transport/http/bulk-wire.ts";
 import { startHttpServer } from "../../src/adapters/transport/http/server.ts";
+import { parseRange } from "../../src/core/base/byte-range.ts";
 import { checksumOf } from "../../src/core/base/checksum.ts";
 import { ERRORS, isErrorCode } from "../../src/core/base/errors.ts";
 import { isRegisterName } from "../../src/core/base/register-name.ts";
@@ -49,7 +50,7 @@ describe("ranges", () => {
   function asked(header: string, content: Buffer): Buffer | undefined | null {
     const [, from, to] = /^bytes=(\d*)-(\d*)$/.exec(header) ?? [];
     if (from === undefined || to === undefined || (from === "" && to === "")) return undefined;
-    if ([from, to].some((digits) => digits.length > 15)) return undefined;
+    if (from === "" && Number(to) > 0 && content.length === 0) return undefined;
     const wanted = content.filter((_, index) => {
       if (from === "") return index >= content.length - Number(to);
       return index >= Number(from) && (to === "" || index <= Number(to));

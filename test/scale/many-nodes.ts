@@ -7,6 +7,7 @@ import { MemoryControlDialer } from "../../src/adapters/transport/memory/control
 import { SessionBudget } from "../../src/adapters/transport/session/budget.ts";
 import { NO_BYTES } from "../../src/core/base/bytes.ts";
 import { sleep } from "../../src/core/base/concurrency/sleep.ts";
+import { medianOf } from "../../src/core/base/metrics/median.ts";
 import { formatSize } from "../../src/core/base/units.ts";
 import { replicasOf } from "../../src/core/cluster/map/map.ts";
 import { firstAssignment } from "../../src/core/cluster/map/placement.ts";
@@ -15,7 +16,6 @@ import { HeardCounter } from "../../src/core/register/heard-counter.ts";
 import { codecsOf } from "../../src/core/wire/calls.ts";
 import { mapCodec } from "../../src/core/wire/codec.ts";
 import { ListKind, NodeState } from "../../src/core/wire/generated/messages.ts";
-import { median } from "../../src/tools/bench/figures.ts";
 import { firstMap } from "../../src/verify/sim/first-map.ts";
 import { MembersCluster } from "../supernode/members-cluster.ts";
 import { heartbeat } from "../supernode/scripted-cluster.ts";
@@ -178,7 +178,7 @@ export async function measureNodes(count: number): Promise<string[][]> {
   return [
     ["size of the map", formatSize(mapBytes)],
     ["heartbeats, each second", `${heartbeats}, ${formatSize(heartbeats * beatBytes)}`],
-    ["processor time while idle, each second", ms(median(idleMs))],
+    ["processor time while idle, each second", ms(medianOf(idleMs))],
     ["processor time of a complete listing", ms(listMs)],
     ["processor time to place all partitions", ms(placeMs)],
     [

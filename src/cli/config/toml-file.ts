@@ -3,6 +3,7 @@
  * a binary search: a statement begins right after the longest valid prefix that does not contain it.
  */
 import { messageOf, QdfsError } from "../../core/base/errors.ts";
+import { DEPTH_MAX, TOO_DEEP } from "../../core/base/json-mistake.ts";
 import { readSmallFile } from "../../host/local/small-file.ts";
 
 /** A key whose value is neither in quotes or brackets, nor a whole number or a boolean. */
@@ -23,8 +24,6 @@ const WORDS = tokensWith(/[\w+.:-]+(?:[ \t]*[=.])?/);
 const NUMBER = /^[+-]?(?:\d[\d_]*(?:\.[\d_]+)?(?:e[+-]?[\d_]+)?|0[xob][\da-f_]+|inf|nan)$/i;
 /** Each dot of a key and each bracket may begin a table or a list, which costs the parser hundreds of bytes. */
 export const PARTS_MAX = 250_000;
-export const DEPTH_MAX = 32;
-export const TOO_DEEP = `tables and lists may be nested only ${DEPTH_MAX} levels deep`;
 
 export type Table = Readonly<Record<string, unknown>>;
 

@@ -1,11 +1,10 @@
 /** Converts between the JSON of `aws s3api` and the XML that the gateway's parsers and printers work with. */
-import { jsonMistakeIn } from "../../core/base/json-mistake.ts";
+import { jsonMistakeIn, placeIn } from "../../core/base/json-mistake.ts";
 import { XmlNode } from "../../frontends/s3-protocol/parse-xml.ts";
 import { hintFor, requireXmlText, type XmlShape } from "../../frontends/s3-protocol/xml-shape.ts";
 import type { Place } from "../../host/provisioning/parsed-file.ts";
 import { isTable, type Table } from "../config/toml-file.ts";
 import { nearestOf } from "../parsing/nearest.ts";
-import { parseCheckedJson } from "./source.ts";
 import { textAt } from "./spelling.ts";
 
 const RENAMED: ReadonlyMap<string, string> = new Map(Object.entries({ Queue: "QueueArn", S3Key: "Key" }));
@@ -21,10 +20,17 @@ export function documentIn(given: unknown, place: Place, wrapper: string): Table
   return unwrapped(given, place, wrapper)[0];
 }
 
+function parsed(text: string, place: Place): unknown {
+  const mistake = jsonMistakeIn(text);
+  if (mistake === undefined) return JSON.parse(text);
+  const { kind, offset, why } = mistake;
+  throw place.mistake(
+    kind === "syntax" ? `the string must be JSON or "off". In the string, ${placeIn(text, offset)}: ${why}` : why,
+  );
+}
+
 function unwrapped(given: unknown, place: Place, wrapper: string): readonly [Table, Place] {
-  const why = typeof given === "string" ? jsonMistakeIn(given) : undefined;
-  if (why !== undefined) throw place.mistake(`the string must be JSON or "off". In the string, ${why}`);
-  const document: unknown = typeof given === "string" ? parseCheckedJson(given, (text) => place.mistake(text)) : given;
+  const document = typeof given === "string" ? parsed(given, place) : given;
   if (!isTable(document)) throw place.mistake('this takes a table, a string with a JSON object, or "off"');
   const isWrapped =
     Object.keys(document)

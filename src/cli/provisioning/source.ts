@@ -1,13 +1,12 @@
 /** Reads a provisioning file as TOML or JSON, and names the lines of its mistakes. */
 
 import { dirname, resolve } from "node:path";
-import { isDeepStrictEqual } from "node:util";
 import { QdfsError } from "../../core/base/errors.ts";
-import { jsonMistakeIn, keyOffsetsIn } from "../../core/base/json-mistake.ts";
+import { DEPTH_MAX, jsonMistakeIn, offsetInJson, placeIn, TOO_DEEP } from "../../core/base/json-mistake.ts";
 import { decodeText } from "../../core/base/saved-file.ts";
 import { type Environment, readSmallFile, STDIN } from "../../host/local/small-file.ts";
 import { type Source, TEXT_VARIABLE } from "../../host/provisioning/parsed-file.ts";
-import { DEPTH_MAX, parseTomlFile, TOO_DEEP, type TomlFile } from "../config/toml-file.ts";
+import { parseTomlFile, type TomlFile } from "../config/toml-file.ts";
 
 export const SOURCE_BYTES_MAX: number = 4 * 1024 * 1024;
 
@@ -33,30 +32,19 @@ export function parseSource(text: string, name: string, directory: string): Sour
 }
 
 function parseJsonFile(text: string, name: string): TomlFile {
-  const why = jsonMistakeIn(text)?.replace(/^line (\d+), (column \d+)/, "$1: this is not valid JSON at $2");
-  if (why !== undefined) throw new QdfsError("BAD_USAGE", `${name}:${why}`);
   const locationAt = (offset = 0): string => `${name}:${text.slice(0, offset).split("\n").length}`;
-  const root = parseCheckedJson(text, (why, offset) => new QdfsError("BAD_USAGE", `${locationAt(offset)}: ${why}`));
+  const mistake = jsonMistakeIn(text);
+  if (mistake !== undefined) {
+    const { kind, offset, why } = mistake;
+    const where = kind === "syntax" ? `this is not valid JSON at ${placeIn(text, offset).split(", ")[1]}: ` : "";
+    throw new QdfsError("BAD_USAGE", `${locationAt(offset)}: ${where}${why}`);
+  }
   let spelled: unknown;
   return {
-    root: root as TomlFile["root"],
-    locationOf: (keys) => locationAt(keyOffsetsIn(text).find((found) => isDeepStrictEqual(found.keys, keys))?.offset),
+    root: JSON.parse(text),
+    locationOf: (keys) => locationAt(offsetInJson(text, keys)),
     spelled: () => (spelled ??= spelledJson(text)),
   };
-}
-
-/** Parses valid JSON. JSON.parse alone would silently drop the first of two equal keys. */
-export function parseCheckedJson(text: string, mistake: (why: string, offset: number) => Error): unknown {
-  const seen = new Set<string>();
-  for (const { keys, offset, parentOffset } of keyOffsetsIn(text)) {
-    if (keys.length > DEPTH_MAX) throw mistake(TOO_DEEP, offset);
-    const member = `${parentOffset} ${keys.at(-1)}`;
-    if (seen.has(member)) throw mistake(`${JSON.stringify(keys.at(-1))} is given twice`, offset);
-    seen.add(member);
-  }
-  const root: unknown = JSON.parse(text);
-  if (isTooDeep(root)) throw mistake(TOO_DEEP, 0);
-  return root;
 }
 
 /** Parses valid JSON, and leaves each number as the text that it is written as. */

@@ -6,6 +6,7 @@
  * an erasure code is read as several ranges.
  */
 
+import type { ByteRange } from "../../core/base/byte-range.ts";
 import { checksumOf } from "../../core/base/checksum.ts";
 import { backoffMs } from "../../core/base/concurrency/backoff.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
@@ -33,12 +34,6 @@ import {
 import { isZeros } from "./zeros.ts";
 
 export type DownloadPorts = RangePorts;
-
-/** Bytes start … end, inclusive. Both must be inside the content. */
-export interface ByteRange {
-  readonly start: number;
-  readonly end: number;
-}
 
 /** A range of one chunk, and how its reader uses the cache. */
 export interface ChunkRead extends ByteRange, CacheUse {

@@ -1,3 +1,4 @@
+import type { ByteRange } from "../../core/base/byte-range.ts";
 import { retry } from "../../core/base/concurrency/retry.ts";
 import type { DetailsOf } from "../../core/base/error-details.ts";
 import { codeOf, hasCode, QdfsError } from "../../core/base/errors.ts";
@@ -8,7 +9,7 @@ import { archivedCount, fromArchive } from "../../core/register/archived.ts";
 import { hasCustomerKey, refuseCustomerKey } from "../../core/register/customer-key.ts";
 import { isInline } from "../../core/register/head.ts";
 import type { Version } from "../../core/wire/generated/messages.ts";
-import { type ByteRange, type DownloadOptions, type DownloadPorts, download } from "../chunks/download.ts";
+import { type DownloadOptions, type DownloadPorts, download } from "../chunks/download.ts";
 import type { ObjectGetOptions } from "../objects.ts";
 import type { GetOptions, GetResult, ReadResult } from "../types.ts";
 import { ageOf, inlineContent, type ReadPorts, readEventual, readStrong, versionIn } from "./read.ts";

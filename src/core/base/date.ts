@@ -1,6 +1,6 @@
 /** Dates as people type them. `Date.parse` takes 30 February for 2 March, and some forms for UTC but others for local time. */
 import { QdfsError } from "./errors.ts";
-import { DAY_MS } from "./units.ts";
+import { DAY_MS, MINUTE_MS } from "./units.ts";
 
 const DAY = /^(\d{4})[-/.](\d\d?|[a-z]{3,9})(?:[-/.](\d\d?))?(?=$|[t\s_z])/;
 const TIME = /^(?:(?:t|_|\s+)(\d\d?)(?::(\d\d)(?::(\d\d)(?:[.,](\d+))?)?)?\s*([ap]m)?)?\s*(.*)$/s;
@@ -8,7 +8,6 @@ const OFFSET = /^(?:z|utc?|gmt)?(?:([+-])([01]?\d|2[0-3])(?::?([0-5]\d))?)?$/;
 const MONTHS = "january february march april may june july august september october november december".split(" ");
 /** The zones that mail and JavaScript know by name, in hours behind UTC. */
 const ZONES = new Map(Object.entries({ edt: 4, est: 5, cdt: 5, cst: 6, mdt: 6, mst: 7, pdt: 7, pst: 8 }));
-const MINUTE_MS = 60_000;
 
 /**
  * `2026-12-01`, `2026/12/01 9:00 pm`, `2026-12` or `2026-12-01T09:00:30+01:00`, in ms since the Unix epoch. Without a zone it is
@@ -38,11 +37,14 @@ export function parseDate(text: string): number | undefined {
     if (aheadMs === undefined) throw refusal("is not a date; write it as in 2026-12-01T09:00, 2026-12-01T09:00Z or …+01:00");
     return clockMs - aheadMs;
   }
-  const [first, ...others] = momentsAt(clockMs);
+  const clock = Temporal.Instant.fromEpochMilliseconds(clockMs).toZonedDateTimeISO("UTC").toPlainDateTime();
+  const local = clock.toZonedDateTime(Temporal.Now.timeZoneId());
   // Where summer time begins at midnight, the day begins an hour later.
-  if (hour === undefined) return first ?? clockMs + behindMs(clockMs - DAY_MS);
-  if (first !== undefined && others.length === 0) return first;
-  const why = first === undefined ? "was skipped" : "came twice";
+  if (hour === undefined) return local.epochMilliseconds;
+  const isSkipped = !clock.equals(local.toPlainDateTime());
+  if (!isSkipped && local.equals(clock.toZonedDateTime(local.timeZoneId, { disambiguation: "later" })))
+    return local.epochMilliseconds;
+  const why = isSkipped ? "was skipped" : "came twice";
   throw refusal(`${why} when the clocks were changed; add the offset from UTC, as in +01:00`);
 }
 
@@ -52,15 +54,4 @@ function offsetMs(zone: string): number | undefined {
   if (hoursBehind !== undefined) return -hoursBehind * 60 * MINUTE_MS;
   const [found, sign, hours = "0", minutes = "0"] = OFFSET.exec(zone) ?? [];
   return found === undefined ? undefined : (sign === "-" ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * MINUTE_MS;
-}
-
-/** The moments at which local clocks show what clocks in UTC show at `clockMs`, the earlier one first. */
-function momentsAt(clockMs: number): readonly number[] {
-  const candidates = new Set([clockMs - DAY_MS, clockMs + DAY_MS].map((near) => clockMs + behindMs(near)));
-  return [...candidates].filter((moment) => moment - behindMs(moment) === clockMs);
-}
-
-/** How far local time is behind UTC at a moment. */
-function behindMs(moment: number): number {
-  return new Date(moment).getTimezoneOffset() * MINUTE_MS;
 }

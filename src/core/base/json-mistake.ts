@@ -1,10 +1,31 @@
-/** Finds the place of a syntax error in JSON, which the errors of JSON.parse do not give. */
-import { parseJson } from "./json.ts";
+/** Finds places in JSON, which JSON.parse does not give. */
+import { findNodeAtLocation, parseTree, printParseErrorCode, visit } from "jsonc-parser";
 
-const TOKEN = /"(?:[^"\\\n]|\\[^\n])*"?|[\w.+-]+|[^ \t\r\n]/g;
+export interface JsonMistake {
+  /** JSON.parse accepts the last two kinds, but it silently drops the first of two equal keys. */
+  readonly kind: "syntax" | "depth" | "repetition";
+  readonly offset: number;
+  readonly why: string;
+}
 
-/** What may come next. */
-type Expected = "value" | "name" | "colon" | "separator";
+/** The parser is recursive, so this also protects the stack. */
+export const DEPTH_MAX = 32;
+export const TOO_DEEP = `tables and lists may be nested only ${DEPTH_MAX} levels deep`;
+
+const BAD_STRING = "the string is not closed, or has a control character or an invalid escape";
+const REASONS: Partial<Record<ReturnType<typeof printParseErrorCode>, string>> = {
+  InvalidSymbol: "expected a name or a value; names and strings stand in straight double quotes",
+  PropertyNameExpected: "expected a name in straight double quotes",
+  ColonExpected: "expected a colon",
+  CommaExpected: "expected a comma",
+  CloseBraceExpected: "expected a comma or }",
+  CloseBracketExpected: "expected a comma or ]",
+  EndOfFileExpected: "expected the end of the text",
+  UnexpectedEndOfString: BAD_STRING,
+  InvalidUnicode: BAD_STRING,
+  InvalidEscapeCharacter: BAD_STRING,
+  InvalidCharacter: BAD_STRING,
+};
 
 /** The place of an offset in a text, as in "line 3, column 7". */
 export function placeIn(text: string, offset: number): string {
@@ -12,76 +33,47 @@ export function placeIn(text: string, offset: number): string {
   return `line ${lines.length}, column ${[...(lines.at(-1) ?? "")].length + 1}`;
 }
 
-/** The first mistake, as in "line 3, column 7: expected a colon". Undefined if the text is JSON. */
-export function jsonMistakeIn(text: string): string | undefined {
-  const closers: string[] = [];
-  let expected: Expected = "value";
-  let previous = { token: "", index: 0 };
-  for (const { 0: token, index } of text.matchAll(TOKEN)) {
-    const closer = closers.at(-1);
-    if (token === closer && previous.token === ",") return `${placeIn(text, previous.index)}: remove the comma before ${closer}`;
-    const mayClose: boolean = expected === "separator" || previous.token === "{" || previous.token === "[";
-    const next: Expected | undefined = token === closer && mayClose ? "separator" : after(expected, token, closer);
-    if (next === undefined) return `${placeIn(text, index)}: ${explained(expected, token, closer)}`;
-    if (token === closer) closers.pop();
-    if (token === "{" || token === "[") closers.push(token === "{" ? "}" : "]");
-    [expected, previous] = [next, { token, index }];
+/** The first mistake. Undefined if there is none. */
+export function jsonMistakeIn(text: string): JsonMistake | undefined {
+  const open: Set<string>[] = [];
+  let found: JsonMistake | undefined;
+  const stop = (mistake: JsonMistake): never => {
+    found = mistake;
+    throw mistake; // A visitor has no other way to end the parse.
+  };
+  const begin = (offset: number): void => {
+    if (open.push(new Set()) > DEPTH_MAX) stop({ kind: "depth", offset, why: TOO_DEEP });
+  };
+  const visitor: Parameters<typeof visit>[1] = {
+    onObjectBegin: begin,
+    onArrayBegin: begin,
+    onObjectEnd: () => open.pop(),
+    onArrayEnd: () => open.pop(),
+    onObjectProperty: (key, offset) => {
+      if (open.at(-1)?.has(key)) stop({ kind: "repetition", offset, why: `${JSON.stringify(key)} is given twice` });
+      open.at(-1)?.add(key);
+    },
+    onError: (code, offset) => stop({ kind: "syntax", ...explained(text, offset, REASONS[printParseErrorCode(code)]) }),
+  };
+  try {
+    visit(text, visitor, { disallowComments: true });
+  } catch (error) {
+    if (error !== found) throw error;
   }
-  if (expected === "separator" && closers.length === 0) return undefined;
-  return `${placeIn(text, text.trimEnd().length)}: ${explained(expected, "", closers.at(-1))}, but the text ends`;
+  return found;
 }
 
-interface KeyOffset {
-  /** The keys and list indexes that lead here. */
-  readonly keys: readonly string[];
-  readonly offset: number;
-  /** Where the enclosing object or list begins. */
-  readonly parentOffset: number | undefined;
+function explained(text: string, offset: number, why = "expected a value"): Omit<JsonMistake, "kind"> {
+  const [before, next] = [text.slice(0, offset).trimEnd(), text.charAt(offset)];
+  if (next === "") return { offset: before.length, why: `${why}, but the text ends` };
+  if (/[\]}]/.test(next) && before.endsWith(",")) return { offset: before.length - 1, why: `remove the comma before ${next}` };
+  if (/[/#]/.test(next)) return { offset, why: "JSON has no comments" };
+  return { offset, why: /[\s\p{Cc}\p{Cf}]/u.test(next) ? "remove the invisible character" : why };
 }
 
-/** Yields the place of each key in valid JSON, and of each object in a list. */
-export function* keyOffsetsIn(text: string): Generator<KeyOffset> {
-  const open: (string | number)[] = [];
-  const starts: number[] = [];
-  let previous = { token: "", index: 0 };
-  for (const { 0: token, index } of text.matchAll(TOKEN)) {
-    const [last, parentOffset] = [open.at(-1), starts[open.length - 1]];
-    if (token === "{" || token === "[") {
-      starts[open.length] = index;
-      open.push(token === "{" ? "" : 0);
-    } else if (token === "}" || token === "]") open.pop();
-    else if (token === "," && typeof last === "number") open[open.length - 1] = last + 1;
-    else if (token === ":") {
-      open[open.length - 1] = String(parseJson(previous.token));
-      yield { keys: open.map(String), offset: previous.index, parentOffset };
-    }
-    if (token === "{" && typeof last === "number") yield { keys: open.slice(0, -1).map(String), offset: index, parentOffset };
-    previous = { token, index };
-  }
-}
-
-/** What may follow the token. Undefined if the token is not allowed here. */
-function after(expected: Expected, token: string, closer: string | undefined): Expected | undefined {
-  switch (expected) {
-    case "name":
-      return typeof parseJson(token) === "string" ? "colon" : undefined;
-    case "colon":
-      return token === ":" ? "value" : undefined;
-    case "separator":
-      if (token !== "," || closer === undefined) return undefined;
-      return closer === "}" ? "name" : "value";
-    case "value":
-      if (token === "{") return "name";
-      if (token === "[") return "value";
-      return parseJson(token) === undefined ? undefined : "separator";
-  }
-}
-
-function explained(expected: Expected, token: string, closer: string | undefined): string {
-  if (token === "/" || token === "#") return "JSON has no comments";
-  if (/^[\s\p{Cc}\p{Cf}]$/u.test(token)) return "remove the invisible character";
-  if (expected === "colon") return "expected a colon";
-  if (expected === "separator") return closer === undefined ? "expected the end of the text" : `expected a comma or ${closer}`;
-  if (token.startsWith('"')) return "the string is not closed, or has a control character or an invalid escape";
-  return `expected ${expected === "name" ? "a name" : "a value, such as a string"} in straight double quotes`;
+/** Where the value with these keys and list indexes is, or its key if it has one. The text must have no mistake. */
+export function offsetInJson(text: string, keys: readonly string[]): number | undefined {
+  let node = parseTree(text);
+  for (const key of keys) node = node && findNodeAtLocation(node, [node.type === "array" ? Number(key) : key]);
+  return (node?.parent?.type === "property" ? node.parent : node)?.offset;
 }

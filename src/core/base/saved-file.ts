@@ -1,5 +1,6 @@
 /** Reads files that users supply, allowing for byte order marks, UTF-16 and Windows line endings. */
 import { closeSync, createReadStream, openSync, readSync } from "node:fs";
+import { legacyHookDecode } from "@exodus/bytes/encoding-lite.js";
 
 /**
  * All bytes of a small file or a pipe, by path or descriptor.
@@ -27,13 +28,7 @@ export async function readUpToInPool(path: string, bytesMax: number): Promise<Bu
   return bytes.length > bytesMax ? undefined : bytes;
 }
 
-/** The decoder for a text that begins with these bytes. It drops a byte order mark. PowerShell's `>` writes UTF-16. */
-export function decoderFor([first, second]: Uint8Array): TextDecoder {
-  if (first === 0xff && second === 0xfe) return new TextDecoder("utf-16le");
-  return new TextDecoder(first === 0xfe && second === 0xff ? "utf-16be" : "utf-8");
-}
-
-/** The text in a file, with `\n` at the ends of lines. */
+/** The text in a file, with `\n` at the ends of lines. A byte order mark selects UTF-16, which PowerShell's `>` writes. */
 export function decodeText(bytes: Uint8Array): string {
-  return decoderFor(bytes).decode(bytes).replace(/\r\n?/g, "\n");
+  return legacyHookDecode(bytes).replace(/\r\n?/g, "\n");
 }

@@ -39,3 +39,8 @@ export function stripQuotes(text: string): string {
     .replace(/^["'`“‘](.*)["'`”’]$/s, "$1")
     .trim();
 }
+
+/** For a text that a client has read from a file, and has sent as it was. */
+export function withoutByteOrderMark(text: string): string {
+  return text.replace(/^\ufeff/, "");
+}

@@ -14,14 +14,16 @@ const SIZES: ReadonlyMap<string, number> = new Map([
   ]),
 ]);
 
+export const MINUTE_MS = 60e3;
+export const HOUR_MS = 3_600e3;
 export const DAY_MS = 86_400e3;
 
 const DURATIONS: ReadonlyMap<string, number> = new Map(
   Object.entries({
     "ms msec millisecond milliseconds": 1,
     "s sec secs second seconds": 1e3,
-    "m min mins minute minutes": 60e3,
-    "h hr hrs hour hours": 3_600e3,
+    "m min mins minute minutes": MINUTE_MS,
+    "h hr hrs hour hours": HOUR_MS,
     "d day days": DAY_MS,
     "w week weeks": 7 * DAY_MS,
     "mo month months": 30 * DAY_MS,

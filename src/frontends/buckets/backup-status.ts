@@ -1,10 +1,10 @@
 /** Decides which of the recorded backup targets are still in use, and how old their backups are. */
 import type { Client } from "../../client/client.ts";
 import { isExpected } from "../../core/base/errors.ts";
+import { HOUR_MS } from "../../core/base/units.ts";
 import { type BackupStatus, newestBackup } from "../../core/cluster/health/backup-status.ts";
 import { backupRuns, CLOCK_SKEW_MS_MAX, type TargetRecord } from "./backup-runs.ts";
 
-const HOUR_MS = 3_600_000;
 /** A daily run may take half a day before it is overdue. */
 const SCHEDULED_AGE_MS_MAX = 36 * HOUR_MS;
 /** A target or a schedule counts as given up after this time without use. It leaves a day's margin for weekly runs. */

@@ -10,6 +10,7 @@ import * as v from "valibot";
 import { dayKeyOf } from "../../core/access/s3-keys.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { isSameSecret } from "../../core/base/same-secret.ts";
+import { withoutByteOrderMark } from "../../core/base/text.ts";
 import type { Clock, Random } from "../../core/ports.ts";
 import { invalidValue, refused, S3Error } from "../s3-protocol/s3-error.ts";
 import type { Secret, VerifiedSignature } from "../s3-protocol/secrets.ts";
@@ -173,7 +174,7 @@ export function sessionTermsOf(
   if (durationSec !== undefined && (durationSec < SESSION_SEC.min || durationSec > secondsMax))
     throw new S3Error("InvalidArgument", `DurationSeconds is from ${SESSION_SEC.min} to ${secondsMax}.`);
   if (sent !== "") parseSessionPolicy(sent, kind);
-  const policy = sent === "" ? undefined : JSON.stringify(JSON.parse(sent.replace(/^\ufeff/, "")));
+  const policy = sent === "" ? undefined : JSON.stringify(JSON.parse(withoutByteOrderMark(sent)));
   if (Buffer.byteLength(policy ?? "") > SESSION_POLICY_BYTES_MAX)
     throw new S3Error("InvalidArgument", `The policy of a session has at most ${SESSION_POLICY_BYTES_MAX} bytes.`);
   const name = parameters.RoleSessionName?.slice(0, SESSION_NAME_LENGTH_MAX).toWellFormed() || undefined;

@@ -4,6 +4,7 @@
  */
 import { readFileSync, statSync } from "node:fs";
 import { messageOf, QdfsError } from "../../core/base/errors.ts";
+import { decodeText } from "../../core/base/saved-file.ts";
 
 export const FILE_BYTES_MAX = 4 * 1024 * 1024;
 
@@ -49,7 +50,7 @@ function readText(file: string, isOptional: boolean): string {
     const found = statSync(file, { throwIfNoEntry: false });
     if (found?.isFile() !== true) return "";
     if (found.size > FILE_BYTES_MAX) throw new Error(`it has more than ${FILE_BYTES_MAX} bytes`);
-    return readFileSync(file, "utf8").replace(/^\ufeff/, "");
+    return decodeText(readFileSync(file));
   } catch (error) {
     if (isOptional) return "";
     throw new QdfsError("LOCAL_FILE", `${file} cannot be read: ${messageOf(error)}`, { file });

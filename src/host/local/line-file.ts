@@ -1,7 +1,7 @@
 /** Local files of lines. They are written and read in large pieces, because a system call per line would be slow. */
 
 import { closeSync, createReadStream, openSync, writeSync } from "node:fs";
-import { decoderFor } from "../../core/base/saved-file.ts";
+import { getBOMEncoding } from "@exodus/bytes/encoding-lite.js";
 import { formatCount } from "../../core/base/units.ts";
 import { asLocalFailure, localFailure, systemCodeOf } from "./local-failure.ts";
 
@@ -75,7 +75,7 @@ export async function* readLines(path: string, descriptor?: number): AsyncGenera
   const which = descriptor === undefined ? {} : { fd: descriptor, start: 0, autoClose: false };
   try {
     for await (const piece of createReadStream(path, { highWaterMark: BUFFER_CHARACTERS, ...which })) {
-      decoder ??= decoderFor(piece);
+      decoder ??= new TextDecoder(getBOMEncoding(piece) ?? "utf-8");
       const text = decoder.decode(piece, { stream: true });
       const lines = (isAfterReturn ? text.replace(/^\n/, "") : text).split(text.includes("\r") ? /\r\n?|\n/ : "\n");
       isAfterReturn = text.endsWith("\r");

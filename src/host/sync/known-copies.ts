@@ -10,12 +10,12 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, wri
 import { dirname, join } from "node:path";
 import { sha256 } from "../../core/base/checksum.ts";
 import type { QdfsError } from "../../core/base/errors.ts";
+import { DAY_MS } from "../../core/base/units.ts";
 import { asLocalFailure, systemCodeOf } from "../local/local-failure.ts";
 import { replaceFileNow } from "../local/replace-file.ts";
 import type { TreeItem } from "./side.ts";
 import { itemAt } from "./walk.ts";
 
-const DAY_MS = 86_400_000;
 /** The records of trees that no sync has used for this long are deleted. */
 const UNUSED_MS_MAX = 400 * DAY_MS;
 /** A file can change again without a new ctime until the file system's clock has advanced. Some count in steps of two seconds. */

@@ -11,6 +11,7 @@
 
 import { sum } from "../../core/base/arithmetic.ts";
 import type { NodeNumber } from "../../core/base/ids.ts";
+import { HOUR_MS } from "../../core/base/units.ts";
 import { isOpen } from "../../core/cluster/accounts.ts";
 import { distinctSets } from "../../core/cluster/map/replica-sets.ts";
 import { upIn } from "../../core/cluster/map/up-nodes.ts";
@@ -42,7 +43,6 @@ export const ADAPTIVE_CONFIRM_MS = 5_000;
 /** Moves per hour, and how many of them are reserved for failures of nodes. */
 export const ADAPTIVE_MOVES_PER_HOUR_MAX = 12;
 export const ADAPTIVE_MOVES_RESERVED = 4;
-const HOUR_MS = 3_600_000;
 
 /** The controller's view of the cluster. */
 export interface WatchedCluster {

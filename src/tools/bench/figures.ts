@@ -1,13 +1,11 @@
 /** Collects the figures of several rounds, and formats their medians. */
+
+import { medianOf } from "../../core/base/metrics/median.ts";
 import { type Block, markdownTable } from "../markdown.ts";
 
 /** Returns NaN if there are no values. */
 export function percentile(values: readonly number[], share: number): number {
   return values.toSorted((a, b) => a - b)[Math.ceil(share * values.length) - 1] ?? Number.NaN;
-}
-
-export function median(values: readonly number[]): number {
-  return percentile(values, 0.5);
 }
 
 /** Shows three significant digits, because a run is no more exact than that. */
@@ -90,7 +88,7 @@ export class Figures {
   }
 
   #median(row: string, column: string): number {
-    return median(this.#samples(row, column).map(({ value }) => value));
+    return medianOf(this.#samples(row, column).map(({ value }) => value));
   }
 
   #samples(row: string, column: string): readonly Sample[] {

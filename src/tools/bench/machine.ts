@@ -5,9 +5,9 @@ import { availableParallelism, cpus, machine, totalmem } from "node:os";
 import { join } from "node:path";
 import { loadLibc } from "../../adapters/runtime/libc.ts";
 import { POSIX_FADV_DONTNEED } from "../../adapters/runtime/linux.ts";
+import { medianOf } from "../../core/base/metrics/median.ts";
 import { systemCodeOf } from "../../host/local/local-failure.ts";
 import { runCommand } from "../run-command.ts";
-import { median } from "./figures.ts";
 
 const FLUSHES = 200;
 
@@ -41,7 +41,7 @@ function measureFlushMs(path: string): number {
   });
   closeSync(file);
   rmSync(path);
-  return median(timesMs);
+  return medianOf(timesMs);
 }
 
 function sumOf(pids: readonly number[], file: string, field: string): number {

@@ -2,10 +2,10 @@
 import { randomBytes } from "node:crypto";
 import { appendFileSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { medianOf } from "../../core/base/metrics/median.ts";
 import { andList } from "../../core/base/text.ts";
 import { MIB } from "../../core/limits.ts";
 import { Daemon } from "./daemon.ts";
-import { median } from "./figures.ts";
 import { eventually, type Setup } from "./store.ts";
 import { startServers } from "./stores/qdfs.ts";
 import { startFiler } from "./stores/seaweedfs.ts";
@@ -90,7 +90,7 @@ export async function measureMounts(
       if ("command" in workload) await time("command", name, `"$QDFS" ${workload.command}`, inputs, round);
     }
   }
-  const medians = (runner: Runner) => Object.fromEntries([...rounds[runner]].map(([name, times]) => [name, median(times)]));
+  const medians = (runner: Runner) => Object.fromEntries([...rounds[runner]].map(([name, times]) => [name, medianOf(times)]));
   return { settings, seconds: { qdfs: medians("qdfs"), seaweedfs: medians("seaweedfs"), command: medians("command") } };
 }
 

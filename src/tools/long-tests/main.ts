@@ -2,6 +2,7 @@
 import { randomInt } from "node:crypto";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { HOUR_MS } from "../../core/base/units.ts";
 import { BINARY, ROOT } from "../repository.ts";
 import { TEST_ENGINE_ENV } from "../test-runner.ts";
 import { Checkout, shortHash } from "./checkout.ts";
@@ -11,7 +12,6 @@ import { pendingFiles, report, runPending, type Suite } from "./suite.ts";
 
 type Kind = "release" | "search";
 
-const HOUR_MS = 3_600_000;
 /** With CI=true, a test installs what it lacks. QDFS_BIN saves each file the check whether the build is current. */
 const LONG_ENV = { CI: "true", QDFS_BIN: BINARY, QDFS_LONG: "1", QDFS_CATCH_UP_COST: "50000,500", SHOW: "1" };
 /** These variables change what is tested, so a run with any of them has a record of its own. */

@@ -1,12 +1,12 @@
 /** Which files the gate and the search run, and which tests they may skip. */
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { MINUTE_MS } from "../../core/base/units.ts";
 import { ROOT } from "../repository.ts";
 import { TIMINGS } from "../test-runner.ts";
 
 type Selection = (file: string) => boolean;
 
-const MINUTE_MS = 60_000;
 const read = (file: string): string => readFileSync(join(ROOT, file), "utf8");
 
 /** Every file that `bun test` would take for a test. */

@@ -2,8 +2,9 @@
 
 import { CLIENT_PING_TIMEOUT_MS } from "../../adapters/transport/grpc/options.ts";
 import { MESSAGE_TIMEOUT_MS } from "../../adapters/transport/grpc/pulled-call.ts";
-import { DEPTH_MAX, PARTS_MAX as TOML_PARTS_MAX } from "../../cli/config/toml-file.ts";
+import { PARTS_MAX as TOML_PARTS_MAX } from "../../cli/config/toml-file.ts";
 import { SOURCE_BYTES_MAX } from "../../cli/provisioning/source.ts";
+import { DEPTH_MAX } from "../../core/base/json-mistake.ts";
 import { formatCount, formatDuration, formatRoundSize } from "../../core/base/units.ts";
 import {
   ACCOUNTS_MAX,

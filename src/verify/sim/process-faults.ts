@@ -1,11 +1,12 @@
 /** Processes that die, freeze, or come and go, and clocks that are wrong. */
+
+import { HOUR_MS } from "../../core/base/units.ts";
 import { VOTING_MACHINES_MIN } from "../../core/cluster/time/agreement.ts";
 import type { Clock, Timers } from "../../core/ports.ts";
 import type { DataHost, Death, Host, SimCluster } from "./cluster.ts";
 import type { Heal, Inject } from "./network-faults.ts";
 import { type PlannedFault, pick } from "./plan.ts";
 
-const HOUR_MS = 3_600_000;
 /** A machine that starts alone with a clock a few weeks ahead believes that it was off, so the forward jumps are longer. */
 const WRONG_BY_DAYS = [-19_000, -365, -1, 100, 365, 20_000];
 /** A process uses its ports a few hundred times per second. */

@@ -306,8 +306,17 @@ test("no stored file is sent as a page that could run scripts, and a video is se
     "x-content-type-options": "nosniff",
   });
   expect((await view("a.svg")).headers.get("content-security-policy")).toBe("sandbox; default-src 'none'");
-  const ranges = await Promise.all(["2-4", "7-", "-2", "8-99", "10-"].map((range) => view("a.mp4", { range: `bytes=${range}` })));
-  expect(ranges.map(({ status, text }) => `${status} ${text}`)).toEqual(["206 234", "206 789", "206 89", "206 89", "416 "]);
+  const ranges = await Promise.all(
+    ["2-4", "7-", "-2", "8-99", "10-", "9-1"].map((range) => view("a.mp4", { range: `bytes=${range}` })),
+  );
+  expect(ranges.map(({ status, text }) => `${status} ${text}`)).toEqual([
+    "206 234",
+    "206 789",
+    "206 89",
+    "206 89",
+    "416 ",
+    "200 0123456789",
+  ]);
   await put("/docs/a.mp4");
   expect((await view("a.mp4")).code).toBe("VERSION_DIFFERS");
 });

@@ -268,14 +268,19 @@ fuzz(
 );
 
 test.each([
-  ['{\n "Version": "1"\n "Statement": []\n}', "line 3, column 2: expected a comma or }"],
+  ['{\n "Version": "1"\n "Statement": []\n}', "line 3, column 2: expected a comma"],
   ['{\r\n "Statement": [],\r\n}', "line 2, column 17: remove the comma before }"],
   ["{\n // all\n}", "line 2, column 2: JSON has no comments"],
-  ["{\n\n “Statement”: []}", "line 3, column 2: expected a name in straight double quotes"],
+  ["{\n\n “Statement”: []}", "line 3, column 2: expected a name or a value; names and strings stand in straight double quotes"],
   ['{"Statement": [\n{}\n', "line 2, column 3: expected a comma or ], but the text ends"],
-  ['{"Id": "a",\n"Id": "b"}', "twice in one object (line 2, column 1)"],
+  ['{"Id": "a",\n"Id": "b"}', 'line 2, column 1: "Id" is given twice'],
+  ['{"Id":\u00a0"a"}', "line 1, column 7: remove the invisible character"],
 ])("a mistake in the JSON is reported with its line: %j", (text, message) => {
   expect(() => parsePolicy(text, "b")).toThrow(message);
+});
+
+test("nesting of any depth is a mistake, and does not overflow the stack", () => {
+  for (const opener of ["[", '{"a":']) expect(jsonMistakeIn(opener.repeat(1_000_000))?.kind).toBe("depth");
 });
 
 test("a mistake is found in exactly the texts that JSON.parse refuses", () => {

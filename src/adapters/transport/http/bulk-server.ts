@@ -3,6 +3,7 @@
  */
 
 import { checkChunk, checkShard, checkStore } from "../../../core/access/table.ts";
+import { type ByteRange, parseRange } from "../../../core/base/byte-range.ts";
 import { sha256 } from "../../../core/base/checksum.ts";
 import { Semaphore } from "../../../core/base/concurrency/semaphore.ts";
 import { codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
@@ -17,13 +18,11 @@ import {
   ACCEPT_CACHED_HEADER,
   ACCEPT_FILE_HEADER,
   ACCEPT_STRIPE_HEADER,
-  type ByteRange,
   CHECKSUM_HEADER,
   FILE_STATUS,
   LOCAL_BYTES_MIN,
   OWNER_HEADER,
   parseChunkPath,
-  parseRange,
   parseStaged,
   STAGED_HEADER,
   STRIPE_STATUS,

@@ -62,31 +62,6 @@ export function chunkTarget(chunk: ChunkId, about: ChunkAspect = ""): string {
   return withLevel(`/chunks/${chunk}${about}`);
 }
 
-export interface ByteRange {
-  readonly start: number;
-  /** Inclusive. */
-  readonly end: number;
-}
-
-/**
- * The bytes that a Range header requests, limited to those that exist. Undefined means the whole chunk: there is no header, or
- * one that a server may ignore (RFC 9110 section 14.2). "unsatisfiable" means that none of the requested bytes exist.
- */
-export function parseRange(header: string | null, sizeBytes: number): ByteRange | "unsatisfiable" | undefined {
-  const match = header === null ? null : /^bytes=(\d{0,15})-(\d{0,15})$/.exec(header);
-  const [from, to] = [match?.[1] ?? "", match?.[2] ?? ""];
-  if (from === "" && to === "") return undefined;
-  const last = sizeBytes - 1;
-  if (from === "") {
-    const wanted = Math.min(Number(to), sizeBytes);
-    return wanted === 0 ? "unsatisfiable" : { start: sizeBytes - wanted, end: last };
-  }
-  const start = Number(from);
-  if (to !== "" && Number(to) < start) return undefined;
-  if (start > last) return "unsatisfiable";
-  return { start, end: to === "" ? last : Math.min(Number(to), last) };
-}
-
 /** Undefined if this is not a receipt. */
 export function parseReceipt(text: string): Receipt | undefined {
   let parsed: unknown;

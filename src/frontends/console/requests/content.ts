@@ -5,6 +5,7 @@
  */
 
 import { ContentReader } from "../../../client/chunks/content-reader.ts";
+import { parseRange } from "../../../core/base/byte-range.ts";
 import { messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { copyOf } from "../../../core/base/memory/buffer-pool.ts";
 import { baseName } from "../../../core/base/path.ts";
@@ -100,9 +101,10 @@ export async function view(request: ConsoleRequest, path: string, expected: numb
     // Browsers do not load their PDF viewer into a sandbox. The viewer has an origin of its own.
     "content-security-policy": isPdf ? "script-src 'none'; frame-ancestors 'self'" : SANDBOX,
   };
-  const wanted = media.kind === "video" || media.kind === "audio" ? rangeIn(headers.get("range") ?? "", sizeBytes) : undefined;
+  const wanted = media.kind === "video" || media.kind === "audio" ? parseRange(headers.get("range"), sizeBytes) : undefined;
   if (wanted === undefined) return await contentAnswer(request, path, found.passingBody, shown);
-  if (wanted.start > wanted.end) return new Response(null, { status: 416, headers: { "content-range": `bytes */${sizeBytes}` } });
+  if (wanted === "unsatisfiable")
+    return new Response(null, { status: 416, headers: { "content-range": `bytes */${sizeBytes}` } });
   const range = { start: wanted.start, end: Math.min(wanted.end, wanted.start + RANGE_BYTES_MAX - 1) };
   const bytes = await gatheredRange(request, found.withRange(range).passingBody, range.end + 1 - range.start);
   const ranged = { "accept-ranges": "bytes", "content-range": `bytes ${range.start}-${range.end}/${sizeBytes}` };
@@ -128,14 +130,6 @@ async function gatheredRange(
   } finally {
     memory.release();
   }
-}
-
-/** Parses a Range header with one range. Any other header is ignored, as HTTP allows. */
-function rangeIn(header: string, sizeBytes: number): { readonly start: number; readonly end: number } | undefined {
-  const [, first = "", last = ""] = /^bytes=(\d{0,15})-(\d{0,15})$/.exec(header) ?? [];
-  if (first === "")
-    return last === "" || sizeBytes === 0 ? undefined : { start: Math.max(0, sizeBytes - Number(last)), end: sizeBytes - 1 };
-  return { start: Number(first), end: Math.min(last === "" ? sizeBytes : Number(last), sizeBytes - 1) };
 }
 
 /** The header that makes a browser save the answer under this name. */

@@ -3,10 +3,10 @@
  * the rest only when the caller reads it, so a file that is left unread holds no memory at the server.
  */
 import { freeMessage } from "../../../adapters/transport/grpc/internals.ts";
-import type { ByteRange } from "../../../client/chunks/download.ts";
 import type { ReadableFile, VersionWithKind } from "../../../client/file-access.ts";
 import { rangeWithin, replacedDuringRead } from "../../../client/files/get.ts";
 import type { GetOptions } from "../../../client/types.ts";
+import type { ByteRange } from "../../../core/base/byte-range.ts";
 import { checksumOf, streamingChecksum } from "../../../core/base/checksum.ts";
 import { codeOf, type ErrorCode, QdfsError } from "../../../core/base/errors.ts";
 import { INLINE_BYTES_MAX } from "../../../core/limits.ts";

@@ -1,6 +1,7 @@
 /** Reads policies in Amazon's JSON. What is read here is enforced by decide.ts; everything else is refused. Pure. */
 import * as v from "valibot";
 import { jsonMistakeIn, placeIn } from "../../../core/base/json-mistake.ts";
+import { withoutByteOrderMark } from "../../../core/base/text.ts";
 import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
 import {
   ACTIONS,
@@ -111,7 +112,7 @@ export function parsePolicy(text: string, bucket: string | undefined): Policy {
 /** Checks the shape of a policy, but not the meaning of its statements. @throws BucketError MalformedPolicy */
 export function parseDocument(text: string): Omit<Policy, "statements"> & { readonly sources: readonly StatementSource[] } {
   if (Buffer.byteLength(text) > POLICY_BYTES_MAX) throw malformed(`A policy has at most ${POLICY_BYTES_MAX} bytes.`);
-  const json = parseJson(text.replace(/^\ufeff/, ""));
+  const json = parseJson(withoutByteOrderMark(text));
   if (v.is(v.strictObject({ Policy: v.string() }), json))
     throw malformed(
       "The policy is wrapped in a field named Policy. Save it with: get-bucket-policy --query Policy --output text",
@@ -132,22 +133,10 @@ export function parseDocument(text: string): Omit<Policy, "statements"> & { read
 
 /** JSON.parse keeps only the last of two fields with one name. In a Deny, that would drop a part of it. */
 export function parseJson(text: string): unknown {
-  let parsed: unknown;
-  try {
-    parsed = JSON.parse(text);
-  } catch {
-    throw malformed(`The policy is not JSON: ${jsonMistakeIn(text)}.`);
-  }
-  const open: Set<string>[] = [];
-  for (const { 0: token, 1: name, 2: colon, index } of text.matchAll(/("(?:[^"\\]|\\.)*")(\s*:)?|[{}]/g)) {
-    if (token === "{") open.push(new Set());
-    if (token === "}") open.pop();
-    if (name === undefined || colon === undefined) continue;
-    const field = String(JSON.parse(name));
-    if (open.at(-1)?.has(field)) throw malformed(`The field ${name} appears twice in one object (${placeIn(text, index)}).`);
-    open.at(-1)?.add(field);
-  }
-  return parsed;
+  const mistake = jsonMistakeIn(text);
+  if (mistake === undefined) return JSON.parse(text);
+  const { kind, offset, why } = mistake;
+  throw malformed(`The policy is ${kind === "syntax" ? "not JSON" : "invalid"}: ${placeIn(text, offset)}: ${why}.`);
 }
 
 /** Whether a decision needs the tags of the stored object. */

@@ -1,5 +1,6 @@
 /** The calls of `mc admin policy`. */
 import * as v from "valibot";
+import { withoutByteOrderMark } from "../../../core/base/text.ts";
 import {
   attachPolicies,
   detachPolicies,
@@ -36,7 +37,7 @@ export const POLICY_ROUTES: Routes = {
 
 /** A stored policy as a JSON value. MinIO's clients can only read `Statement` as a list. */
 export function documentOf(text: string): { readonly Statement: readonly unknown[] } {
-  const document: { readonly Statement: unknown } = JSON.parse(text.replace(/^\ufeff/, ""));
+  const document: { readonly Statement: unknown } = JSON.parse(withoutByteOrderMark(text));
   return { ...document, Statement: [document.Statement].flat() };
 }
 

@@ -1,6 +1,6 @@
 /** Sends inline content that is larger than the one piece for which every download has reserved memory (memory-needs.ts). */
-import type { ByteRange } from "../../../client/chunks/download.ts";
 import type { FoundFile } from "../../../client/files/get.ts";
+import type { ByteRange } from "../../../core/base/byte-range.ts";
 import { DOWNLOAD_PIECE_BYTES } from "../../../core/limits.ts";
 import type { Reservation } from "../request-memory.ts";
 

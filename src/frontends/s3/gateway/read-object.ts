@@ -1,8 +1,8 @@
 /** Reads an object, a range of it, or one of its parts. */
 
-import type { ByteRange } from "../../../client/chunks/download.ts";
 import type { FoundFile } from "../../../client/files/get.ts";
 import type { FileVersion, ReadOptions } from "../../../client/types.ts";
+import { type ByteRange, parseRange } from "../../../core/base/byte-range.ts";
 import { codeOf } from "../../../core/base/errors.ts";
 import { DOWNLOAD_PIECE_BYTES } from "../../../core/limits.ts";
 import { hasCustomerKey } from "../../../core/register/customer-key.ts";
@@ -56,8 +56,9 @@ export async function getObject(call: Call): Promise<S3Response> {
   const target = targetOf(call);
   if (call.signer === undefined) requireHarmlessOverrides(query);
   const part = query.has("partNumber") ? partNumber(call) : undefined;
-  const wanted = wantedRange(header(call, "range"));
-  if (part !== undefined && wanted !== undefined)
+  const wanted = header(call, "range");
+  // The size is not known yet, but any size above 0 tells whether the header is one to ignore.
+  if (part !== undefined && parseRange(wanted, 1) !== undefined)
     throw new S3Error("InvalidRequest", "A request has a Range or a partNumber, not both.");
   try {
     const [settings, stored] = await Promise.all([
@@ -121,8 +122,6 @@ async function withFirstPieceRead<Piece>(body: AsyncIterable<Piece>): Promise<As
   return { [Symbol.asyncIterator]: () => ({ next, return: pieces.return?.bind(pieces) }) };
 }
 
-type RequestedRange = ByteRange | { readonly last: number };
-
 /** `range` is the one that `found` has been opened with. */
 function bodyOf({ memory, zeroCopy }: Call, found: FoundFile, range: ByteRange): NonNullable<S3Response["body"]> {
   const isLargeInline = found.version.sizeBytes > DOWNLOAD_PIECE_BYTES && isInline(found.version);
@@ -152,13 +151,11 @@ function partial(call: Call, found: FoundFile, { start, end }: ByteRange, checks
 }
 
 /** The whole object, or the wanted range of it. */
-function ranged(call: Call, found: FoundFile, wanted: RequestedRange | undefined): S3Response {
+function ranged(call: Call, found: FoundFile, wanted: string | undefined): S3Response {
   const { sizeBytes } = found.version;
-  if (wanted === undefined || !fitsIfRange(call, found.version)) return whole(call, found);
-  // A suffix of an empty object is satisfiable (RFC 9110, 14.1.2), but no Content-Range can describe it.
-  if (sizeBytes === 0 && "last" in wanted && wanted.last > 0) return whole(call, found);
-  const range = rangeIn(wanted, sizeBytes);
-  if (range !== undefined) return partial(call, found.withRange(range), range);
+  const range = parseRange(wanted, sizeBytes);
+  if (range === undefined || !fitsIfRange(call, found.version)) return whole(call, found);
+  if (range !== "unsatisfiable") return partial(call, found.withRange(range), range);
   const headers = { "content-range": `bytes */${sizeBytes}` };
   throw new S3Error("InvalidRange", "The object has no such range.", { ActualObjectSize: sizeBytes }, { headers });
 }
@@ -183,18 +180,4 @@ function onePart(call: Call, found: FoundFile, part: number): S3Response {
 function checksumsOfPart(version: FileVersion, part: number): FileVersion["headers"] {
   const { [PARTS]: parts, [CHECKSUM_TYPE]: type = "FULL_OBJECT" } = version.headers;
   return parts === undefined ? version.headers : { ...partChecksums(version)[part - 1], [CHECKSUM_TYPE]: type };
-}
-
-/** HTTP allows a server to ignore invalid and multiple ranges, and to send the whole object. */
-function wantedRange(text: string | undefined): RequestedRange | undefined {
-  const [, first = "", last = ""] = /^bytes=(\d*)-(\d*)$/.exec(text ?? "") ?? [];
-  if (first === "") return last === "" ? undefined : { last: Number(last) };
-  const range = { start: Number(first), end: last === "" ? Number.POSITIVE_INFINITY : Number(last) };
-  return range.end < range.start ? undefined : range;
-}
-
-function rangeIn(asked: RequestedRange, sizeBytes: number): ByteRange | undefined {
-  const start = "start" in asked ? asked.start : Math.max(0, sizeBytes - asked.last);
-  const end = Math.min("start" in asked ? asked.end : sizeBytes - 1, sizeBytes - 1);
-  return start > end ? undefined : { start, end };
 }

@@ -6,6 +6,7 @@ import { backoffMs } from "../../../core/base/concurrency/backoff.ts";
 import { forEachConcurrently, inParallel } from "../../../core/base/concurrency/parallel.ts";
 import { pause } from "../../../core/base/concurrency/sleep.ts";
 import { codeOf, isExpected, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { HOUR_MS } from "../../../core/base/units.ts";
 import { NEVER_RESTORED } from "../../../core/cluster/map/snapshot.ts";
 import { DAY_MS } from "../../../core/cluster/retention/lifecycle.ts";
 import { COPY_IS_FULL, completeAtMs, type FailedKey, type MirrorState } from "../../buckets/mirrors.ts";
@@ -45,7 +46,6 @@ const ERROR_PAUSE_MS_MAX = 10_000;
 const SETTINGS_MS = 60_000;
 /** How often the target is checked for changes by others. */
 const FOREIGN_MS = 5_000;
-const HOUR_MS = 3_600_000;
 /** Failed keys are tried again after this time, or after ten times as long as their last attempt took. */
 const RETRY_MS = 5_000;
 /** The failed keys that the register lists, and the length of each reason. */

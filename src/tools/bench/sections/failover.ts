@@ -1,8 +1,8 @@
+import { medianOf } from "../../../core/base/metrics/median.ts";
 import { formatCount } from "../../../core/base/units.ts";
 import { type Block, markdownTable } from "../../markdown.ts";
 import { BINARY } from "../../repository.ts";
 import { FAULTS } from "../faults.ts";
-import { median } from "../figures.ts";
 import { type Section, say } from "../section.ts";
 import { type Counts, measureTakeOvers, type TakeOvers } from "../take-overs.ts";
 
@@ -22,7 +22,7 @@ export function takeOverBlocks({ answers, requests, notifications }: TakeOvers):
     `\`qdfs ${command}\``,
     ...FAULTS.flatMap((fault) => {
       const times = all.flatMap((answer) => (answer.fault === fault ? [answer.ms] : []));
-      return [formatMs(median(times)), formatMs(Math.max(...times))];
+      return [formatMs(medianOf(times)), formatMs(Math.max(...times))];
     }),
     formatCounts({ tried: all.length, failed: all.filter(({ failed }) => failed).length }),
   ]);
