@@ -128,7 +128,7 @@ export class Scrub {
     return Math.max(peakBytes + peakShardBytes, this.#state?.bytes ?? 0);
   }
 
-  /** What the pass has read may be deleted afterwards, or be cut into shards that it reads, too. So the current size is too low. */
+  /** What the pass has read may be deleted later, or be cut into shards that it also reads. So the current size is too low. */
   #peaks(): { readonly peakBytes: number; readonly peakShardBytes: number } {
     const { store } = this.#parts;
     const { peakBytes = 0, peakShardBytes = 0 } = this.#state ?? {};
