@@ -71,17 +71,6 @@ export class Catalogue {
     return { names, next: more ? entries.at(-1)?.name.slice(prefix.length) : undefined };
   }
 
-  /** Like `list`. A page with the whole directory also answers `mayBeDirectory`, because programs then look for more names. */
-  async listCurrent(place: Place, after: string, limit: number): Promise<NamesPage> {
-    const askedMs = this.#runtime.clock.monotonicMs();
-    const page = await this.list(place.path, after, limit);
-    if (after !== "" || page.next !== undefined) return page;
-    const names = new Set(page.names.flatMap(({ name, listedAs }) => (listedAs === "directory" ? [name] : [])));
-    if (askedMs >= (this.#subdirectories.get(place)?.askedMs ?? askedMs))
-      this.#subdirectories.set(place, { askedMs, completeMs: askedMs, names: Promise.resolve(names) });
-    return page;
-  }
-
   /** Whether the directory is empty. Invalid names, which `list` omits, count as entries. @throws as `list` */
   async isEmpty(directory: Path): Promise<boolean> {
     const marker = markerOf(directory);

@@ -46,9 +46,8 @@ export class FilesView implements View {
     return { type: "directory", version: place.stored, view: new VersionsView(this.#client, this.#catalogue) };
   }
 
-  list(place: Place, after: string, limit: number): Promise<NamesPage> {
-    if (this.#options.atMs === undefined) return this.#catalogue.listCurrent(place, after, limit);
-    return this.#catalogue.list(place.path, after, limit, true);
+  list({ path }: Place, after: string, limit: number): Promise<NamesPage> {
+    return this.#catalogue.list(path, after, limit, this.#options.atMs !== undefined);
   }
 
   /** `parent`: the directory in which the path is, if the mount knows it. */

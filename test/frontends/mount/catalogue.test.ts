@@ -23,20 +23,11 @@ function setUp() {
   return { catalogue: new Catalogue({ names }, runtime, 1_000), place, times, asked, wait };
 }
 
-test("a whole listing answers for missing directories, for a tenth of a second", async () => {
-  const { catalogue, place, times, asked, wait } = setUp();
-  await catalogue.listCurrent(place, "", 10);
-  expect([await catalogue.mayBeDirectory(place, "c"), await catalogue.mayBeDirectory(place, "new")]).toEqual([true, false]);
-  expect(asked).toHaveLength(1);
+test("a listing does not hide a directory that is created just after it", async () => {
+  const { catalogue, place, times } = setUp();
+  await catalogue.list(place.path, "", 10);
   times.set("/d/new/", 4);
-  await wait(100);
   expect(await catalogue.mayBeDirectory(place, "new")).toBe(true);
-});
-
-test("one page of a longer listing does not say that a directory is missing", async () => {
-  const { catalogue, place } = setUp();
-  await catalogue.listCurrent(place, "", 2);
-  expect(await catalogue.mayBeDirectory(place, "c")).toBe(true);
 });
 
 test("siblings share a request for their times, until time passes or the mount changes their parent", async () => {
