@@ -168,7 +168,7 @@ const LOCK = foundBy("host/backup/save/lock", [
   bug(
     "other-users-process-ignored",
     "a process that may not be signalled counts as ended",
-    edit("save/lock", 'systemCodeOf(error) === "ESRCH"', "true"),
+    edit("save/lock", 'systemCode(error) === "ESRCH"', "true"),
   ),
   bug(
     "empty-lock-removed",

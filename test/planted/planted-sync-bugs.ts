@@ -190,7 +190,7 @@ export const SYNC_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
       {
         file: "src/host/sync/local-side.ts",
         find: "if (isMissing(error)) return undefined;",
-        replace: "if (systemCodeOf(error) !== undefined) return undefined;",
+        replace: 'if (systemCode(error) !== "") return undefined;',
       },
     ],
     test: DELETIONS,

@@ -5,7 +5,7 @@
  */
 import { readSync, writeSync } from "node:fs";
 import { constants } from "node:os";
-import { systemCode } from "../../src/adapters/storage/files/file-failure.ts";
+import { systemCode } from "../../src/core/base/errors.ts";
 import { Op, Valid } from "../../src/frontends/mount/fuse/requests.ts";
 import { Directory, type Entry, PAGE_BYTES, StoredFile } from "./disk-tree.ts";
 

@@ -11,6 +11,7 @@
 import { randomUUID } from "node:crypto";
 import { existsSync, unlink } from "node:fs";
 import { join } from "node:path";
+import { systemCode } from "../../core/base/errors.ts";
 import type { ChunkId } from "../../core/base/ids.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { MIB } from "../../core/limits.ts";
@@ -19,7 +20,6 @@ import { chunkPath, sealedNameOf, stagingDirectory } from "../storage/datanode/c
 import { ChunkOrder, runnablePerCore } from "../storage/datanode/chunk-order.ts";
 import { CachedReader } from "../storage/files/cached-read.ts";
 import { readFileRange } from "../storage/files/direct-read.ts";
-import { systemCode } from "../storage/files/file-failure.ts";
 import { loadInHugePages } from "../storage/files/huge-pages.ts";
 import { NewFile } from "../storage/files/new-file.ts";
 import { appendSealed } from "../storage/files/sealed-file.ts";

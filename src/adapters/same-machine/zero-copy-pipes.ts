@@ -11,7 +11,7 @@
 
 import { close, closeSync, constants, fstatSync, openSync, readSync, type Stats } from "node:fs";
 import { constants as osConstants } from "node:os";
-import { assert } from "../../core/base/errors.ts";
+import { assert, systemCode } from "../../core/base/errors.ts";
 import { MIB, TRANSFER_BUFFER_BYTES_MAX } from "../../core/limits.ts";
 import type { CachedChunk, ZeroCopyBytes, ZeroCopyFiles, ZeroCopySource } from "../../core/ports.ts";
 import { type LibcCalls, tryLoadLibc } from "../runtime/libc.ts";
@@ -30,7 +30,6 @@ import {
   PROT_READ,
   SPLICE_F_NONBLOCK,
 } from "../runtime/linux.ts";
-import { systemCode } from "../storage/files/file-failure.ts";
 import { HUGE_PAGE_BYTES } from "../storage/files/huge-pages.ts";
 import { loadOpenResident, type OpenResident } from "./page-cache-read.ts";
 

@@ -18,7 +18,7 @@
 import { accessSync, constants, existsSync, lstatSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { adviseWriteAccess } from "../../core/base/container-advice.ts";
-import { assert, codeOf, isOperatingFailure, QdfsError, withDetails } from "../../core/base/errors.ts";
+import { assert, codeOf, isOperatingFailure, QdfsError, systemCode, withDetails } from "../../core/base/errors.ts";
 import { isVolumeEntry } from "../../core/base/volume-entries.ts";
 import { HOW_TO_ENCRYPT } from "../../core/cluster/levels/encryption.ts";
 import type { Random } from "../../core/ports.ts";
@@ -27,7 +27,7 @@ import { CLAIM_FILE } from "./claims/claim-file.ts";
 import { NODE_MIGRATIONS } from "./datanode/node-schema.ts";
 import { DIRECTORY_STAMP_FILE, hasSameStamp, saveStamp, wasCopied } from "./files/directory-stamp.ts";
 import { syncDirectoryNow } from "./files/directory-sync.ts";
-import { fileFailure, systemCode } from "./files/file-failure.ts";
+import { fileFailure } from "./files/file-failure.ts";
 import { type Identity, isMarked, readIdentity, type ServerRole, TEMPORARY_IDENTITY, writeIdentity } from "./files/identity.ts";
 import { HOW_TO_UNLOCK, type KeyFiles, newDataKey, openDataKey, readKeyFile, requireOutside } from "./files/key-file.ts";
 import { withReserve } from "./files/reserve.ts";

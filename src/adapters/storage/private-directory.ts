@@ -6,8 +6,7 @@
  */
 import { lstatSync, mkdirSync, readdirSync, rmdirSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { codeOf, messageOf, QdfsError } from "../../core/base/errors.ts";
-import { systemCode } from "./files/file-failure.ts";
+import { codeOf, messageOf, QdfsError, systemCode } from "../../core/base/errors.ts";
 import { lockFile } from "./sqlite/sqlite.ts";
 
 const DIRECTORIES_MAX = 1_000;

@@ -1,7 +1,7 @@
 /** Reads and writes of the files of a spool. Failures of the disk become a QdfsError LOCAL_FILE or STORAGE_FULL. */
 import { closeSync, openSync, readSync, writeSync } from "node:fs";
-import { isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
-import { isOutOfSpace, systemCode } from "./files/file-failure.ts";
+import { isOperatingFailure, messageOf, QdfsError, systemCode } from "../../core/base/errors.ts";
+import { isOutOfSpace } from "./files/file-failure.ts";
 import { PRIVATE_FILE } from "./private-directory.ts";
 
 export function withFile<T>(path: string, flags: number | string, use: (file: number) => T): T {

@@ -4,10 +4,9 @@ import { closeSync, ftruncateSync, openSync, renameSync, rmSync, writeFileSync, 
 import { join } from "node:path";
 import { adviseOnLock } from "../../core/base/container-advice.ts";
 import { detailsOf } from "../../core/base/error-details.ts";
-import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { codeOf, isOperatingFailure, messageOf, QdfsError, systemCode } from "../../core/base/errors.ts";
 import { flushFileNow } from "../runtime/flush.ts";
 import { syncDirectoryNow } from "./files/directory-sync.ts";
-import { systemCode } from "./files/file-failure.ts";
 import { type Volume, volumeOf } from "./files/volume.ts";
 import { lockFile } from "./sqlite/sqlite.ts";
 

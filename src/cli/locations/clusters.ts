@@ -5,7 +5,7 @@
 
 import { mkdirSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { messageOf, QdfsError } from "../../core/base/errors.ts";
+import { messageOf, QdfsError, systemCode } from "../../core/base/errors.ts";
 import { homeDirectory } from "../../core/base/home.ts";
 import { parseJson } from "../../core/base/json.ts";
 import { isExact } from "../../core/base/path.ts";
@@ -13,7 +13,7 @@ import { redactSecrets } from "../../core/base/redact.ts";
 import { decodeText, readUpTo } from "../../core/base/saved-file.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { formatRoundSize, parseAddresses } from "../../core/base/units.ts";
-import { asLocalFailure, localFailure, systemCodeOf } from "../../host/local/local-failure.ts";
+import { asLocalFailure, localFailure } from "../../host/local/local-failure.ts";
 import { writeDurably } from "../../host/local/replace-file.ts";
 
 /** The addresses of each named cluster, in the order of the file. */
@@ -35,7 +35,7 @@ export function readClusters(): Clusters {
   try {
     bytes = readUpTo(file, FILE_BYTES_MAX);
   } catch (error) {
-    if (systemCodeOf(error) === "ENOENT") return new Map();
+    if (systemCode(error) === "ENOENT") return new Map();
     throw asLocalFailure(error, file);
   }
   if (bytes === undefined) throw localFailure(file, `it has more than ${formatRoundSize(FILE_BYTES_MAX)}`);

@@ -3,14 +3,14 @@
  * It is not an error if the reader of stdout goes away (`| head`): `drained` then throws StdoutClosed, and run.ts ends quietly.
  */
 
-import { Exit, messageOf, QdfsError } from "../../core/base/errors.ts";
+import { Exit, messageOf, QdfsError, systemCode } from "../../core/base/errors.ts";
 import { failureLine, worseOf } from "../../core/base/failure.ts";
 import { parseJson } from "../../core/base/json.ts";
 import { type LogFormat, logLine } from "../../core/base/log-line.ts";
 import type { Reporter } from "../../core/base/reporter.ts";
 import { type Column, tableLines } from "../../core/base/table.ts";
 import { escapeControls } from "../../core/base/text.ts";
-import { localFailure, systemCodeOf } from "../../host/local/local-failure.ts";
+import { localFailure } from "../../host/local/local-failure.ts";
 import { failureText } from "./failure.ts";
 import { hideProgress, printAside } from "./stderr.ts";
 
@@ -128,7 +128,7 @@ export class Output implements Reporter {
 
   #failed(error: Error): void {
     this.#closed = true;
-    if (systemCodeOf(error) !== "EPIPE") this.#failure ??= localFailure("standard output", messageOf(error));
+    if (systemCode(error) !== "EPIPE") this.#failure ??= localFailure("standard output", messageOf(error));
   }
 
   #checkOpen(): void {

@@ -2,10 +2,10 @@
 import { existsSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
+import { systemCode } from "../../core/base/errors.ts";
 import { isLoopback } from "../../core/base/units.ts";
 import { isWildcard } from "../../core/cluster/map/hosts.ts";
 import { missingMount, noteMount } from "../../host/local/expected-mounts.ts";
-import { systemCodeOf } from "../../host/local/local-failure.ts";
 import type { DirectoryReport } from "../../host/supervisor/directory-report.ts";
 import { clusterRootOf, SUPER } from "../../host/supervisor/up-directory.ts";
 import type { Output } from "../output/output.ts";
@@ -44,7 +44,7 @@ export async function awaitHosts(
 function isAbsent(host: string): Promise<boolean> {
   return new Promise((resolve) => {
     const probe = createServer().once("error", (error) =>
-      resolve(/^(EADDRNOTAVAIL|ENOTFOUND|EAI_|ESERVFAIL)/.test(systemCodeOf(error) ?? "")),
+      resolve(/^(EADDRNOTAVAIL|ENOTFOUND|EAI_|ESERVFAIL)/.test(systemCode(error))),
     );
     probe.listen({ host, port: 0 }, () => probe.close(() => resolve(false)));
   });

@@ -153,6 +153,11 @@ export function codeOf(error: unknown): ErrorCode | undefined {
   return error instanceof QdfsError ? error.code : undefined;
 }
 
+/** The code of a system error, such as `ENOENT`. Empty for an error without a code. */
+export function systemCode(error: unknown): string {
+  return error instanceof Error && "code" in error && typeof error.code === "string" ? error.code : "";
+}
+
 /** A predicate for errors with this code, as a retry policy takes it. */
 export function hasCode(code: ErrorCode): (error: unknown) => boolean {
   return (error) => codeOf(error) === code;

@@ -4,8 +4,9 @@
  */
 import { lstatSync, readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
+import { systemCode } from "../../core/base/errors.ts";
 import { oneLine } from "../../core/base/text.ts";
-import { asLocalFailure, isMissing, localFailure, systemCodeOf } from "./local-failure.ts";
+import { asLocalFailure, isMissing, localFailure } from "./local-failure.ts";
 import { storedName } from "./local-source.ts";
 
 /** Normalizes a name or path, so that names which some file system treats as equal give the same result. */
@@ -103,7 +104,7 @@ function namesIn(directory: string): Listing["names"] {
     return new Set(readdirSync(directory).map(storedName));
   } catch (error) {
     if (isMissing(error)) return new Set();
-    if (systemCodeOf(error) === "EACCES") return undefined;
+    if (systemCode(error) === "EACCES") return undefined;
     throw asLocalFailure(error, directory);
   }
 }
@@ -113,7 +114,7 @@ function exists(file: string): boolean {
   try {
     return lstatSync(file, { throwIfNoEntry: false }) !== undefined;
   } catch (error) {
-    if (systemCodeOf(error) === undefined) throw error;
+    if (systemCode(error) === "") throw error;
     return false;
   }
 }

@@ -2,8 +2,9 @@
 
 import { closeSync, createReadStream, openSync, writeSync } from "node:fs";
 import { getBOMEncoding } from "@exodus/bytes/encoding-lite.js";
+import { systemCode } from "../../core/base/errors.ts";
 import { formatCount } from "../../core/base/units.ts";
-import { asLocalFailure, localFailure, systemCodeOf } from "./local-failure.ts";
+import { asLocalFailure, localFailure } from "./local-failure.ts";
 
 const BUFFER_CHARACTERS = 256 * 1024;
 /** The maximum line length: enough for a listing of a million files in a history. */
@@ -87,7 +88,7 @@ export async function* readLines(path: string, descriptor?: number): AsyncGenera
       yield* lines;
     }
   } catch (error) {
-    throw systemCodeOf(error) === undefined ? error : asLocalFailure(error, path);
+    throw systemCode(error) === "" ? error : asLocalFailure(error, path);
   }
   if (rest !== "") yield rest;
 }

@@ -1,5 +1,5 @@
 /** Messages for problems with local files (LOCAL_FILE, exit code 7). */
-import { messageOf, QdfsError } from "../../core/base/errors.ts";
+import { messageOf, QdfsError, systemCode } from "../../core/base/errors.ts";
 
 const REASONS: Readonly<Record<string, string>> = {
   ENOENT: "no such file or directory",
@@ -42,7 +42,7 @@ export function fileInTheWay(location: string): QdfsError {
 /** Turns an error of node:fs into LOCAL_FILE. A QdfsError stays as it is. */
 export function asLocalFailure(error: unknown, file: string): QdfsError {
   if (error instanceof QdfsError) return error;
-  const code = systemCodeOf(error) ?? "";
+  const code = systemCode(error);
   const why = REASONS[code] ?? messageOf(error);
   return new QdfsError("LOCAL_FILE", `${file}: ${why}`, WHOLE_DISK.includes(code) ? { file, wholeDisk: true } : { file });
 }
@@ -52,12 +52,7 @@ export function concernsAllFiles({ code, details }: QdfsError): boolean {
   return code === "STORAGE_FULL" || details.wholeDisk === true;
 }
 
-/** The code of a system error, such as `ENOENT`; undefined for other errors. */
-export function systemCodeOf(error: unknown): string | undefined {
-  return error instanceof Error && "code" in error && typeof error.code === "string" ? error.code : undefined;
-}
-
 /** Whether a system error means that the path does not exist. */
 export function isMissing(error: unknown): boolean {
-  return ["ENOENT", "ENOTDIR"].includes(systemCodeOf(error) ?? "");
+  return ["ENOENT", "ENOTDIR"].includes(systemCode(error));
 }

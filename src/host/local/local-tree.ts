@@ -2,8 +2,8 @@
 import { chmodSync, lstatSync, statSync } from "node:fs";
 import { chmod, mkdir } from "node:fs/promises";
 import { join } from "node:path";
-import { QdfsError } from "../../core/base/errors.ts";
-import { asLocalFailure, fileInTheWay, isMissing, systemCodeOf } from "./local-failure.ts";
+import { QdfsError, systemCode } from "../../core/base/errors.ts";
+import { asLocalFailure, fileInTheWay, isMissing } from "./local-failure.ts";
 import type { LocalAttributes } from "./local-source.ts";
 import { restoreAttributes, type TreeTarget } from "./local-target.ts";
 
@@ -82,7 +82,7 @@ export class LocalTree {
         this.#unlocked.set(directory, found.mode);
       } catch (error) {
         // The directory is missing, or belongs to another user. If that matters, the later write reports it.
-        if (systemCodeOf(error) === undefined) throw error;
+        if (systemCode(error) === "") throw error;
         if (isMissing(error)) return; // and so is everything below it
       }
     }
@@ -126,7 +126,7 @@ export class LocalTree {
       await mkdir(directory);
       return true;
     } catch (error) {
-      if (systemCodeOf(error) !== "EEXIST") throw error;
+      if (systemCode(error) !== "EEXIST") throw error;
       if (!lstatSync(directory).isDirectory()) throw fileInTheWay(directory);
       return false;
     }

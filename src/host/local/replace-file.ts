@@ -8,9 +8,9 @@ import { hostname } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { flushFileNow } from "../../adapters/runtime/flush.ts";
 import { checksumOf } from "../../core/base/checksum.ts";
-import { codeOf } from "../../core/base/errors.ts";
+import { codeOf, systemCode } from "../../core/base/errors.ts";
 import { destinationOf } from "./destination.ts";
-import { asLocalFailure, systemCodeOf } from "./local-failure.ts";
+import { asLocalFailure } from "./local-failure.ts";
 
 /**
  * The temporary files of this process. If it is interrupted, a file with a second name is kept under that name, and the next
@@ -31,7 +31,7 @@ function discard(temporary: string, kept?: string): void {
     if (kept === undefined) rmSync(temporary, { force: true });
     else renameSync(temporary, kept);
   } catch (error) {
-    if (systemCodeOf(error) === undefined) throw error;
+    if (systemCode(error) === "") throw error;
   }
 }
 
@@ -79,7 +79,7 @@ function isRunning(pid: number): boolean {
   try {
     return process.kill(pid, 0);
   } catch (error) {
-    return systemCodeOf(error) !== "ESRCH";
+    return systemCode(error) !== "ESRCH";
   }
 }
 
@@ -94,7 +94,7 @@ export async function replaceFile(file: string, fill: (temporary: string) => Pro
     await fill(temporary);
     await rename(temporary, file);
   } catch (error) {
-    const failure = systemCodeOf(error) === undefined ? error : asLocalFailure(error, file);
+    const failure = systemCode(error) === "" ? error : asLocalFailure(error, file);
     // After a local disk error, delete the partial file: free space matters more than resuming.
     discard(temporary, codeOf(failure) === "LOCAL_FILE" ? undefined : kept);
     throw failure;
@@ -156,6 +156,6 @@ function flushDirectory(directory: string): void {
       closeSync(descriptor);
     }
   } catch (error) {
-    if (!["EACCES", "EINVAL", "ENOTSUP"].includes(systemCodeOf(error) ?? "")) throw error;
+    if (!["EACCES", "EINVAL", "ENOTSUP"].includes(systemCode(error))) throw error;
   }
 }

@@ -1,8 +1,7 @@
 /** Recognizes MinIO's objects in a directory that has lost `.minio.sys`, as after `cp -r old/* new`. */
 import { type Dirent, existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { QdfsError } from "../../core/base/errors.ts";
-import { systemCodeOf } from "../local/local-failure.ts";
+import { QdfsError, systemCode } from "../../core/base/errors.ts";
 import { mayBeBucket } from "./directory.ts";
 import { metadataFileIn } from "./metadata-file.ts";
 import { isMinioVolume, SYSTEM } from "./migration-record.ts";
@@ -42,7 +41,7 @@ function listDirectories(parent: string): readonly Dirent[] {
       .filter((entry) => entry.isDirectory())
       .slice(0, DIRECTORIES_MAX);
   } catch (error) {
-    if (systemCodeOf(error) === undefined) throw error;
+    if (systemCode(error) === "") throw error;
     return [];
   }
 }

@@ -2,10 +2,10 @@
 import { createHash } from "node:crypto";
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { QdfsError } from "../../core/base/errors.ts";
+import { QdfsError, systemCode } from "../../core/base/errors.ts";
 import { isVolumeEntry } from "../../core/base/volume-entries.ts";
 import { isBucketName } from "../../frontends/buckets/bucket-name.ts";
-import { asLocalFailure, systemCodeOf } from "../local/local-failure.ts";
+import { asLocalFailure } from "../local/local-failure.ts";
 import type { Drives } from "./drives.ts";
 import { metadataFileIn, XL_META } from "./metadata-file.ts";
 import { SYSTEM } from "./migration-record.ts";
@@ -96,7 +96,7 @@ export class Fingerprint {
         const found = statSync(`${root}/${path}/${XL_META}`);
         stamp = `${found.size} ${found.mtimeMs}`;
       } catch (error) {
-        stamp = systemCodeOf(error) ?? "";
+        stamp = systemCode(error);
       }
       this.#hash.update(`${path}\0${stamp}\0`);
     }
@@ -126,6 +126,6 @@ function statOf(file: string): { readonly mtimeMs: number } | undefined {
     return statSync(file, { throwIfNoEntry: false });
   } catch (error) {
     const { message, details } = asLocalFailure(error, file);
-    throw new QdfsError("LOCAL_FILE", message, { ...details, ...(systemCodeOf(error) === "EACCES" && { hint: RUN_AS_OWNER }) });
+    throw new QdfsError("LOCAL_FILE", message, { ...details, ...(systemCode(error) === "EACCES" && { hint: RUN_AS_OWNER }) });
   }
 }

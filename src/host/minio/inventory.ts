@@ -5,8 +5,9 @@
 import { closeSync, createReadStream, openSync, statSync, writeFileSync } from "node:fs";
 import * as v from "valibot";
 import { flushFileNow } from "../../adapters/runtime/flush.ts";
+import { systemCode } from "../../core/base/errors.ts";
 import { parseJson } from "../../core/base/json.ts";
-import { asLocalFailure, localFailure, systemCodeOf } from "../local/local-failure.ts";
+import { asLocalFailure, localFailure } from "../local/local-failure.ts";
 import type { StoredObject } from "./stored-object.ts";
 import type { VotedObject } from "./vote.ts";
 
@@ -52,7 +53,7 @@ export function modifiedMs(file: string): number {
   try {
     return statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0;
   } catch (error) {
-    if (systemCodeOf(error) === undefined) throw error;
+    if (systemCode(error) === "") throw error;
     return -1;
   }
 }

@@ -1,9 +1,8 @@
 /** Tells damage from the changes of a running MinIO, which replaces the files of an object in several steps, drive by drive. */
 import { statSync } from "node:fs";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
-import { codeOf } from "../../core/base/errors.ts";
+import { codeOf, systemCode } from "../../core/base/errors.ts";
 import type { Runtime } from "../../core/ports.ts";
-import { systemCodeOf } from "../local/local-failure.ts";
 import type { Drives } from "./drives.ts";
 import { XL_META } from "./metadata-file.ts";
 
@@ -59,7 +58,7 @@ function changeTimesOf({ roots }: Drives, path: string): readonly number[] {
       try {
         return statSync(file, { throwIfNoEntry: false })?.ctimeMs ?? 0;
       } catch (error) {
-        if (systemCodeOf(error) === undefined) throw error;
+        if (systemCode(error) === "") throw error;
         return 0;
       }
     });

@@ -1,6 +1,6 @@
 /** Finds the file that describes an object. MinIO wrote `xl.json` until June 2020, and serves those objects as they are. */
 import { closeSync, openSync, readdirSync, readSync, statSync } from "node:fs";
-import { systemCodeOf } from "../local/local-failure.ts";
+import { systemCode } from "../../core/base/errors.ts";
 import { isAbsent } from "./unreadable.ts";
 
 export const XL_META = "xl.meta";
@@ -23,7 +23,7 @@ export function hasXlJson(directory: string): boolean {
     if (readdirSync(directory).some((name) => /^part\.\d+$/.test(name))) return true;
     return /"format":\s*"xl"/.test(readStart(file));
   } catch (error) {
-    if (systemCodeOf(error) === undefined) throw error;
+    if (systemCode(error) === "") throw error;
     return true;
   }
 }

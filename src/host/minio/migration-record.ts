@@ -2,10 +2,10 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import * as v from "valibot";
-import { QdfsError, withDetails } from "../../core/base/errors.ts";
+import { QdfsError, systemCode, withDetails } from "../../core/base/errors.ts";
 import { parseJson } from "../../core/base/json.ts";
 import { shellCommand } from "../../core/base/shell.ts";
-import { asLocalFailure, systemCodeOf } from "../local/local-failure.ts";
+import { asLocalFailure } from "../local/local-failure.ts";
 import { writeDurably } from "../local/replace-file.ts";
 
 /** The directory in which MinIO keeps everything but the objects. */
@@ -73,7 +73,7 @@ export function readMoveRecord(clusterDir: string): MoveRecord | undefined {
     const result = v.safeParse(Record, parseJson(readFileSync(file, "utf8")));
     if (result.success) return result.output;
   } catch (error) {
-    if (systemCodeOf(error) !== "EACCES") throw asLocalFailure(error, file);
+    if (systemCode(error) !== "EACCES") throw asLocalFailure(error, file);
     const chown = shellCommand`chown -R ${String(process.getuid?.())} ${clusterDir}`;
     const hint = `another user has run qdfs here, perhaps with --prepare. Run it as that user, or stop it and run as root: ${chown}`;
     throw withDetails(asLocalFailure(error, file), { hint });

@@ -7,8 +7,8 @@ import { dirname, join, relative } from "node:path";
 import type { Client } from "../../client/client.ts";
 import { inParallel } from "../../core/base/concurrency/parallel.ts";
 import { adviseWriteAccess } from "../../core/base/container-advice.ts";
-import { assert, QdfsError, withDetails } from "../../core/base/errors.ts";
-import { asLocalFailure, isMissing, systemCodeOf } from "../local/local-failure.ts";
+import { assert, QdfsError, systemCode, withDetails } from "../../core/base/errors.ts";
+import { asLocalFailure, isMissing } from "../local/local-failure.ts";
 import { isLocalName } from "../local/local-tree.ts";
 import { bucketsIn, hasObject, hasRunSince, isModifiedSince } from "./directory.ts";
 import { type DriveCopy, type Item, modifiedMs, partFilesOf, readInventory } from "./inventory.ts";
@@ -210,7 +210,7 @@ function remove(root: string, file: string, call: (file: string) => void): boole
     return true;
   } catch (error) {
     if (isMissing(error)) return true;
-    if (["ENOTEMPTY", "EEXIST", "EBUSY"].includes(systemCodeOf(error) ?? "") && call === rmdirSync) return false;
-    throw withDetails(asLocalFailure(error, file), systemCodeOf(error) === "EACCES" ? { hint: adviseWriteAccess(root) } : {});
+    if (["ENOTEMPTY", "EEXIST", "EBUSY"].includes(systemCode(error)) && call === rmdirSync) return false;
+    throw withDetails(asLocalFailure(error, file), systemCode(error) === "EACCES" ? { hint: adviseWriteAccess(root) } : {});
   }
 }

@@ -1,10 +1,10 @@
 /** The error for one of MinIO's objects or records that cannot be copied. */
 
 import { statSync } from "node:fs";
-import { isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
+import { isOperatingFailure, QdfsError, systemCode } from "../../core/base/errors.ts";
 import { BucketError } from "../../core/bucket-settings/bucket-error.ts";
 import { S3Error } from "../../frontends/s3-protocol/s3-error.ts";
-import { asLocalFailure, systemCodeOf } from "../local/local-failure.ts";
+import { asLocalFailure } from "../local/local-failure.ts";
 
 export function damaged(why: string): QdfsError {
   return new QdfsError("CORRUPT", `it is damaged: ${why}`);
@@ -20,9 +20,9 @@ export function unsupported(why: string): QdfsError {
  * concerns only this file.
  */
 export function asReadFailure(error: unknown, file: string): unknown {
-  if (isOperatingFailure(error) || systemCodeOf(error) === undefined) return error;
+  if (isOperatingFailure(error) || systemCode(error) === "") return error;
   const { message, details } = asLocalFailure(error, file);
-  if (systemCodeOf(error) !== "EACCES") return new QdfsError("CORRUPT", `it cannot be read: ${message}`);
+  if (systemCode(error) !== "EACCES") return new QdfsError("CORRUPT", `it cannot be read: ${message}`);
   return new QdfsError("LOCAL_FILE", message, { ...details, hint: RUN_AS_OWNER });
 }
 
@@ -31,7 +31,7 @@ export function isAbsent(file: string): boolean {
   try {
     return statSync(file, { throwIfNoEntry: false }) === undefined;
   } catch (error) {
-    if (systemCodeOf(error) === undefined) throw error;
+    if (systemCode(error) === "") throw error;
     return false;
   }
 }
@@ -41,7 +41,7 @@ export function ifReadable<Value>(read: () => Value): Value | undefined {
   try {
     return read();
   } catch (error) {
-    if (systemCodeOf(error) === undefined) throw error;
+    if (systemCode(error) === "") throw error;
     return undefined;
   }
 }

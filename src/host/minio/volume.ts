@@ -10,14 +10,14 @@ import { join, resolve } from "node:path";
 import type { Client } from "../../client/client.ts";
 import { sumBy } from "../../core/base/arithmetic.ts";
 import { adviseWriteAccess } from "../../core/base/container-advice.ts";
-import { codeOf, QdfsError, withDetails } from "../../core/base/errors.ts";
+import { codeOf, QdfsError, systemCode, withDetails } from "../../core/base/errors.ts";
 import { KMS_VARIABLE } from "../../core/base/minio-kms-key.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { andList } from "../../core/base/text.ts";
 import { formatMany } from "../../core/base/units.ts";
 import { isVolumeEntry } from "../../core/base/volume-entries.ts";
 import { isBucketName } from "../../frontends/buckets/bucket-name.ts";
-import { asLocalFailure, systemCodeOf } from "../local/local-failure.ts";
+import { asLocalFailure } from "../local/local-failure.ts";
 import { bucketsIn, bucketsOn, hasLostTimes, hasRunSince, isModifiedSince, lastRunMs } from "./directory.ts";
 import { type Drives, openDrives } from "./drives.ts";
 import { InventoryWriter, itemOf, readInventory } from "./inventory.ts";
@@ -165,7 +165,7 @@ export class MinioVolume {
         if (isModifiedSince((await stat(join(root, SYSTEM, "tmp"))).mtimeMs, minioRunMs)) return root;
       } catch (error) {
         // MinIO's files need not stay readable while qdfs serves its copy.
-        if (systemCodeOf(error) === undefined) throw error;
+        if (systemCode(error) === "") throw error;
       }
     return undefined;
   }
@@ -239,7 +239,7 @@ export class MinioVolume {
       mkdirSync(clusterDir, { recursive: true });
       this.#store(root, { state: "copying", isList: this.#isList });
     } catch (error) {
-      if (systemCodeOf(error) !== "EACCES") throw asLocalFailure(error, clusterDir);
+      if (systemCode(error) !== "EACCES") throw asLocalFailure(error, clusterDir);
       const install = shellCommand`install -d -o ${String(process.getuid?.())} ${clusterDir}`;
       const hint = `${adviseWriteAccess(clusterDir, install)}. Or ${RUN_AS_OWNER}`;
       throw withDetails(asLocalFailure(error, clusterDir), { hint });

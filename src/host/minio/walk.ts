@@ -1,10 +1,10 @@
 /** Finds the objects below one of MinIO's directories. An object is a directory with the file `xl.meta` or `xl.json`. */
 import { type Dirent, readdirSync, statSync } from "node:fs";
 import { basename } from "node:path";
+import { systemCode } from "../../core/base/errors.ts";
 import { markerOf } from "../../core/base/register-name.ts";
 import { compareUtf8 } from "../../core/base/utf8-order.ts";
 import { isVolumeEntry } from "../../core/base/volume-entries.ts";
-import { systemCodeOf } from "../local/local-failure.ts";
 import { type Drives, driveAlone, hasQuorum } from "./drives.ts";
 import { hasXlJson, XL_JSON, XL_META } from "./metadata-file.ts";
 import { SYSTEM } from "./migration-record.ts";
@@ -97,7 +97,7 @@ function isClosedNasFolder(root: string, path: string): boolean {
     const minio = statSync(`${root}/${SYSTEM}/format.json`);
     return uid === 0 && minio.uid !== 0 && (mode & (gid === minio.gid ? 0o044 : 0o004)) === 0;
   } catch (error) {
-    if (systemCodeOf(error) === undefined) throw error;
+    if (systemCode(error) === "") throw error;
     return false;
   }
 }
@@ -116,11 +116,11 @@ function readEntries(
       for (const entry of readdirSync(`${root}/${path}`, { withFileTypes: true })) onEntry(entry, `${root}/${path}`);
       wasRead = true;
     } catch (error) {
-      if (systemCodeOf(error) === "EACCES" && isClosedNasFolder(root, path)) {
+      if (systemCode(error) === "EACCES" && isClosedNasFolder(root, path)) {
         wasRead = true;
         continue;
       }
-      const hasFailed = systemCodeOf(error) !== "ENOENT";
+      const hasFailed = systemCode(error) !== "ENOENT";
       if (hasFailed || why === undefined) why = reasonOf(asReadFailure(error, `${root}/${path}`));
       if (hasFailed) failedRoots.push(root);
     }

@@ -1,8 +1,8 @@
 /** The port ranges of the stores on this machine. A running store reserves its range, which also lets commands find it. */
 import { readFileSync } from "node:fs";
 import { createServer } from "node:net";
+import { systemCode } from "../../core/base/errors.ts";
 import { SUPERNODE_PORT } from "../../core/base/units.ts";
-import { systemCodeOf } from "../local/local-failure.ts";
 
 /** The servers of one store listen on ports in a range of this size. */
 const RANGE_SIZE = 250;
@@ -34,7 +34,7 @@ async function reserve(kind: Reservation, first: number): Promise<boolean> {
   if (process.platform !== "linux" || first === 0) return true;
   return await new Promise((resolve) => {
     const server = createServer((socket) => socket.destroy());
-    server.on("error", (error) => resolve(systemCodeOf(error) !== "EADDRINUSE"));
+    server.on("error", (error) => resolve(systemCode(error) !== "EADDRINUSE"));
     server.listen(`\0qdfs-${kind}-${first}`, () => resolve(true)).unref();
   });
 }
@@ -53,7 +53,7 @@ function listReserved(kind: Reservation): readonly number[] {
     const found = readFileSync("/proc/net/unix", "latin1").matchAll(new RegExp(` @qdfs-${kind}-([1-9]\\d{0,4})@*$`, "gm"));
     return [...new Set(Array.from(found, ([, port]) => Number(port)))].sort((a, b) => a - b);
   } catch (error) {
-    if (systemCodeOf(error) === undefined) throw error;
+    if (systemCode(error) === "") throw error;
     return []; // a sandbox may hide /proc/net
   }
 }

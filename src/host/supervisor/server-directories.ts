@@ -1,10 +1,9 @@
 /** Finds the directories of all servers in a directory of `qdfs server` or `qdfs up`. */
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { systemCode } from "../../adapters/storage/files/file-failure.ts";
 import { readIdentity } from "../../adapters/storage/files/identity.ts";
 import { detailsOf } from "../../core/base/error-details.ts";
-import { isOperatingFailure } from "../../core/base/errors.ts";
+import { isOperatingFailure, systemCode } from "../../core/base/errors.ts";
 import { isServerDirectory } from "./up-directory.ts";
 
 /** This includes the further SuperNodes of a single machine. @throws the errors of node:fs */

@@ -3,10 +3,10 @@ import { accessSync, constants, existsSync, mkdirSync, mkdtempSync, readdirSync,
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { adviseWriteAccess } from "../../core/base/container-advice.ts";
-import { messageOf, QdfsError, withDetails } from "../../core/base/errors.ts";
+import { messageOf, QdfsError, systemCode, withDetails } from "../../core/base/errors.ts";
 import type { Reporter } from "../../core/base/reporter.ts";
 import { SUPERNODE_PORT } from "../../core/base/units.ts";
-import { asLocalFailure, localFailure, systemCodeOf } from "../local/local-failure.ts";
+import { asLocalFailure, localFailure } from "../local/local-failure.ts";
 import { writeDurably } from "../local/replace-file.ts";
 import { readSmallFile } from "../local/small-file.ts";
 import { refuseBareObjects } from "../minio/bare-objects.ts";
@@ -42,7 +42,7 @@ function isFile(path: string): boolean | undefined {
   try {
     return statSync(path).isFile();
   } catch (error) {
-    return ["ENOENT", "ENOTDIR"].includes(systemCodeOf(error) ?? "") ? false : undefined;
+    return ["ENOENT", "ENOTDIR"].includes(systemCode(error)) ? false : undefined;
   }
 }
 
@@ -68,7 +68,7 @@ export function isServerDirectory(name: string): boolean {
  */
 export function asDataDirFailure(error: unknown, dataDir: string): unknown {
   const failure = asLocalFailure(error, dataDir);
-  if (systemCodeOf(error) !== "EACCES") return failure;
+  if (systemCode(error) !== "EACCES") return failure;
   return withDetails(failure, { hint: adviseWriteAccess(dataDir) });
 }
 

@@ -10,8 +10,9 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, wri
 import { dirname, join } from "node:path";
 import { sha256 } from "../../core/base/checksum.ts";
 import type { QdfsError } from "../../core/base/errors.ts";
+import { systemCode } from "../../core/base/errors.ts";
 import { DAY_MS } from "../../core/base/units.ts";
-import { asLocalFailure, systemCodeOf } from "../local/local-failure.ts";
+import { asLocalFailure } from "../local/local-failure.ts";
 import { replaceFileNow } from "../local/replace-file.ts";
 import type { TreeItem } from "./side.ts";
 import { itemAt } from "./walk.ts";
@@ -39,7 +40,7 @@ export function writtenStamp(file: string, { sizeBytes, modifiedAtMs }: TreeItem
     const found = itemAt(file, "", false);
     return found.sizeBytes === sizeBytes && found.modifiedAtMs === modifiedAtMs ? settledStamp(found, 0) : undefined;
   } catch (error) {
-    if (systemCodeOf(error) === undefined) throw error;
+    if (systemCode(error) === "") throw error;
     return undefined;
   }
 }
@@ -118,7 +119,7 @@ function load(file: string): Float64Array {
     if (Date.now() - statSync(file).mtimeMs > UNUSED_MS_MAX / 10) utimesSync(file, new Date(), new Date());
     return new Float64Array(new Uint8Array(bytes).buffer, 0, Math.floor(bytes.length / 8));
   } catch (error) {
-    if (systemCodeOf(error) === undefined) throw error;
+    if (systemCode(error) === "") throw error;
     return new Float64Array();
   }
 }

@@ -1,18 +1,11 @@
 import { lstatSync, statSync } from "node:fs";
 import { readlink, rm, rmdir } from "node:fs/promises";
-import { assert } from "../../core/base/errors.ts";
+import { assert, systemCode } from "../../core/base/errors.ts";
 import { directoriesAbove } from "../../core/base/register-name.ts";
 import { INLINE_BYTES_MAX } from "../../core/limits.ts";
 import { Aliases, aliasFailure, splitName } from "../local/aliases.ts";
 import { refuseExisting, unlessExisting } from "../local/existing-file.ts";
-import {
-  asLocalFailure,
-  directoryInTheWay,
-  fileInTheWay,
-  isMissing,
-  localFailure,
-  systemCodeOf,
-} from "../local/local-failure.ts";
+import { asLocalFailure, directoryInTheWay, fileInTheWay, isMissing, localFailure } from "../local/local-failure.ts";
 import { attributesAt, type FileAttributes, readWholeContent, withLocalFile } from "../local/local-source.ts";
 import { restoreAttributes, writeLink, writeLocalFile, writeSmallFile } from "../local/local-target.ts";
 import { directoriesUpTo, isLocalName, LocalTree, locationBelow } from "../local/local-tree.ts";
@@ -155,7 +148,7 @@ export class LocalSide implements TreeSide {
       const found = lstatSync(this.locationOf(name), { throwIfNoEntry: false });
       return found !== undefined && found.isDirectory() !== (kind === "directory");
     } catch (error) {
-      if (systemCodeOf(error) === undefined) throw error;
+      if (systemCode(error) === "") throw error;
       return false;
     }
   }
@@ -212,7 +205,7 @@ export class LocalSide implements TreeSide {
         throw localFailure(location, "it has changed since it was listed, and was not deleted");
       await (kind === "directory" ? rmdir(location) : rm(location));
     } catch (error) {
-      if (systemCodeOf(error) === "ENOTEMPTY") return false;
+      if (systemCode(error) === "ENOTEMPTY") return false;
       if (!isMissing(error)) throw asLocalFailure(error, location);
     }
     return true;
@@ -236,7 +229,7 @@ function identityOf(directory: string): string | undefined {
     const { dev, ino } = statSync(directory, { bigint: true });
     return `${dev} ${ino}`;
   } catch (error) {
-    if (systemCodeOf(error) === undefined) throw error;
+    if (systemCode(error) === "") throw error;
     return undefined;
   }
 }

@@ -2,8 +2,7 @@
 
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { assert } from "../../core/base/errors.ts";
-import { systemCodeOf } from "../../host/local/local-failure.ts";
+import { assert, systemCode } from "../../core/base/errors.ts";
 import { Child } from "../../host/supervisor/child.ts";
 import { endWithThisProcess } from "../children.ts";
 import { freePort } from "../free-port.ts";
@@ -60,7 +59,7 @@ export class Daemon implements StorageNode {
       try {
         process.kill(pid, "SIGKILL");
       } catch (error) {
-        if (systemCodeOf(error) !== "ESRCH") throw error;
+        if (systemCode(error) !== "ESRCH") throw error;
       }
     }
   }

@@ -5,8 +5,8 @@ import { availableParallelism, cpus, machine, totalmem } from "node:os";
 import { join } from "node:path";
 import { loadLibc } from "../../adapters/runtime/libc.ts";
 import { POSIX_FADV_DONTNEED } from "../../adapters/runtime/linux.ts";
+import { systemCode } from "../../core/base/errors.ts";
 import { medianOf } from "../../core/base/metrics/median.ts";
-import { systemCodeOf } from "../../host/local/local-failure.ts";
 import { runCommand } from "../run-command.ts";
 
 const FLUSHES = 200;
@@ -139,7 +139,7 @@ export function evictFromCache(dir: string): void {
       closeSync(file);
       if (errno !== 0) throw new Error(`${entry.name} could not be removed from the page cache: error ${errno}`);
     } catch (error) {
-      if (systemCodeOf(error) !== "ENOENT") throw error; // a running server may delete files
+      if (systemCode(error) !== "ENOENT") throw error; // a running server may delete files
     }
   }
 }

@@ -4,9 +4,9 @@
  */
 import { closeSync, constants, openSync, readSync, writeSync } from "node:fs";
 import { join } from "node:path";
+import { systemCode } from "../../../core/base/errors.ts";
 import { flushFileNow } from "../../runtime/flush.ts";
 import { dropCachedPages } from "../files/file-copy.ts";
-import { systemCode } from "../files/file-failure.ts";
 import { withReserve } from "../files/reserve.ts";
 import type { ClaimField, ClaimFields, ClaimStore } from "./claim-protocol.ts";
 

@@ -1,6 +1,6 @@
 /** The thread that answers newcomers, even while the main thread checks or rewrites a large database. It ends with the claim. */
 import { workerData } from "node:worker_threads";
-import { systemCode } from "../files/file-failure.ts";
+import { systemCode } from "../../../core/base/errors.ts";
 import { ClaimFile, type ClaimLocation } from "./claim-file.ts";
 import { CLAIM_WATCH_MS, defend } from "./claim-protocol.ts";
 

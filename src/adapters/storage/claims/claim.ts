@@ -4,13 +4,13 @@ import { existsSync, lstatSync, readdirSync, renameSync, rmSync } from "node:fs"
 import { hostname } from "node:os";
 import { join, resolve } from "node:path";
 import { adviseOnLock } from "../../../core/base/container-advice.ts";
-import { isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
+import { isOperatingFailure, QdfsError, systemCode } from "../../../core/base/errors.ts";
 import { MIB } from "../../../core/limits.ts";
 import { endProcess } from "../../runtime/runtime.ts";
 import { fileStampOf } from "../files/directory-stamp.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { copyDurably, shareOwner } from "../files/file-copy.ts";
-import { fileFailure, systemCode } from "../files/file-failure.ts";
+import { fileFailure } from "../files/file-failure.ts";
 import { heldClaims, requireClaim } from "../files/held-claims.ts";
 import { type Volume, volumeOf } from "../files/volume.ts";
 import { CLAIM_FILE, ClaimFile, type ClaimLocation } from "./claim-file.ts";

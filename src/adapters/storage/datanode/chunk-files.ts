@@ -27,7 +27,7 @@ import { readdir, readFile, rename, rm, unlink, writeFile } from "node:fs/promis
 import { join, resolve } from "node:path";
 import { NO_BYTES } from "../../../core/base/bytes.ts";
 import { checksumOf, type StreamingChecksum, streamingChecksum } from "../../../core/base/checksum.ts";
-import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { codeOf, ignoreFailure, messageOf, QdfsError, systemCode } from "../../../core/base/errors.ts";
 import type { ChunkId } from "../../../core/base/ids.ts";
 import type { Inodes } from "../../../core/base/inodes.ts";
 import { type AllocateBytes, copyOf } from "../../../core/base/memory/buffer-pool.ts";
@@ -45,7 +45,7 @@ import { clearDirectory } from "../files/clear-directory.ts";
 import { readDirectly, readFileRange } from "../files/direct-read.ts";
 import { DirectorySync, syncDirectoryNow } from "../files/directory-sync.ts";
 import { spaceIn, usedBytesIn } from "../files/disk-space.ts";
-import { fileFailure, isOutOfSpace, systemCode } from "../files/file-failure.ts";
+import { fileFailure, isOutOfSpace } from "../files/file-failure.ts";
 import { GroupFlush } from "../files/group-flush.ts";
 import { requireClaim } from "../files/held-claims.ts";
 import { InodeCounter, inodesIn } from "../files/inodes.ts";

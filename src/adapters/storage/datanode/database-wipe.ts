@@ -1,10 +1,9 @@
 /** Keeps track of whether a DataNode's database must be wiped after a purge, and runs the steps of pages/unused-bytes.ts. */
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { assert, isOperatingFailure } from "../../../core/base/errors.ts";
+import { assert, isOperatingFailure, systemCode } from "../../../core/base/errors.ts";
 import type { Log } from "../../../core/ports.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
-import { systemCode } from "../files/file-failure.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { WipePass } from "../pages/unused-bytes.ts";
 import type { Database, Statement } from "../sqlite/sqlite.ts";

@@ -1,10 +1,9 @@
 /** Remembers what is known to be damaged in a DataNode's database. It is stored in `meta`, as far as that can be written. */
 import * as v from "valibot";
-import { messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { messageOf, QdfsError, systemCode } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { parseJson } from "../../../core/base/json.ts";
 import { DAMAGED_PARTS, type Damage, type DamagedPart, isKnownDamage } from "../../../core/datanode-ports.ts";
-import { systemCode } from "../files/file-failure.ts";
 import { type Database, damaged, isDamage } from "../sqlite/sqlite.ts";
 import type { NodeStatements } from "./node-schema.ts";
 import { pathSum } from "./row-sums.ts";

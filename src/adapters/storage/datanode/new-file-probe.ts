@@ -4,9 +4,9 @@
  */
 import { unlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { isOperatingFailure } from "../../../core/base/errors.ts";
+import { isOperatingFailure, systemCode } from "../../../core/base/errors.ts";
 import type { Clock } from "../../../core/ports.ts";
-import { isOutOfSpace, systemCode } from "../files/file-failure.ts";
+import { isOutOfSpace } from "../files/file-failure.ts";
 import { requireClaim } from "../files/held-claims.ts";
 import { volumeOf } from "../files/volume.ts";
 

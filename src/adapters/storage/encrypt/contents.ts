@@ -1,6 +1,7 @@
 /** Sorts the files of a data directory into those that `qdfs encrypt` converts, those that it need not, and unknown ones. */
 import { existsSync, lstatSync, readdirSync } from "node:fs";
 import { join } from "node:path";
+import { systemCode } from "../../../core/base/errors.ts";
 import { isVolumeEntry } from "../../../core/base/volume-entries.ts";
 import { CLAIM_FILE } from "../claims/claim-file.ts";
 import { LOCK } from "../data-dir.ts";
@@ -8,7 +9,6 @@ import { isChunkName, sealedNameOf } from "../datanode/chunk-files.ts";
 import { NODE_MIGRATIONS } from "../datanode/node-schema.ts";
 import { AUDIT_FILE_NAME } from "../files/audit-files.ts";
 import { DIRECTORY_STAMP_FILE } from "../files/directory-stamp.ts";
-import { systemCode } from "../files/file-failure.ts";
 import { type ServerRole, TEMPORARY_IDENTITY } from "../files/identity.ts";
 import { RESERVE_FILE } from "../files/reserve.ts";
 import { SECRET_FILES } from "../files/server-keys.ts";

@@ -5,13 +5,12 @@
 import { closeSync, futimesSync, lstatSync, openSync, realpathSync, rmSync, statSync } from "node:fs";
 import { type FileHandle, open, rename } from "node:fs/promises";
 import { dirname } from "node:path";
-import { messageOf } from "../../../core/base/errors.ts";
+import { messageOf, systemCode } from "../../../core/base/errors.ts";
 import { BufferPool } from "../../../core/base/memory/buffer-pool.ts";
 import { CHUNK_BYTES_DEFAULT, MIB } from "../../../core/limits.ts";
 import { AUDIT_PART_BYTES_MAX, openedLines, sealedLines } from "../files/audit-files.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { unlessRefused } from "../files/file-copy.ts";
-import { systemCode } from "../files/file-failure.ts";
 import { NewFile } from "../files/new-file.ts";
 import { isRead } from "../files/sealed-file.ts";
 import { SEAL_BYTES, type SealingKey } from "../files/sealing-key.ts";

@@ -1,8 +1,7 @@
 /** Where `--access-log` writes: standard output, or a file that is rotated to FILE.1, FILE.2 and so on. */
 import { appendFileSync, realpathSync, statSync } from "node:fs";
 import { open, rename, stat } from "node:fs/promises";
-import { messageOf, QdfsError } from "../../../core/base/errors.ts";
-import { systemCode } from "./file-failure.ts";
+import { messageOf, QdfsError, systemCode } from "../../../core/base/errors.ts";
 
 /** The current file and the rotated ones. */
 const FILE_COUNT = 5;

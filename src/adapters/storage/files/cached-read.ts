@@ -4,9 +4,9 @@
  */
 
 import { closeSync, constants, openSync } from "node:fs";
+import { systemCode } from "../../../core/base/errors.ts";
 import { loadLibc, tryLoadLibc } from "../../runtime/libc.ts";
 import { MAP_FAILED, MAP_SHARED, PROT_NONE, RWF_NOWAIT } from "../../runtime/linux.ts";
-import { systemCode } from "./file-failure.ts";
 
 /** A read at this offset needs no page, so it fails only if the kernel or the file system does not support RWF_NOWAIT. */
 const BEYOND_ANY_FILE = 2 ** 40;

@@ -5,10 +5,10 @@
 
 import { closeSync, constants, fstatSync, open, openSync, read } from "node:fs";
 import { promisify } from "node:util";
+import { systemCode } from "../../../core/base/errors.ts";
 import type { AllocateBytes } from "../../../core/base/memory/buffer-pool.ts";
 import { type LibcCalls, tryLoadLibc } from "../../runtime/libc.ts";
 import { POSIX_FADV_RANDOM } from "../../runtime/linux.ts";
-import { systemCode } from "./file-failure.ts";
 import { DIRECT_BYTES_MIN, wholeBlocks } from "./new-file.ts";
 
 const openInPool = promisify(open);

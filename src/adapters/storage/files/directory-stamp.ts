@@ -5,7 +5,7 @@
 import { spawnSync } from "node:child_process";
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { systemCode } from "./file-failure.ts";
+import { systemCode } from "../../../core/base/errors.ts";
 import { requireClaim } from "./held-claims.ts";
 
 /** Holds `boot device inode birth` of the lock file. It is not flushed, because the boot ID changes after a power loss anyway. */

@@ -1,6 +1,6 @@
 /** Reads a file on a failing disk. Sectors that cannot be read, and everything beyond the end, read as zeros. */
 import { closeSync, existsSync, fstatSync, openSync, readSync } from "node:fs";
-import { systemCode } from "./file-failure.ts";
+import { systemCode } from "../../../core/base/errors.ts";
 
 const SECTOR_BYTES = 4096;
 /** What disks and checksumming file systems report for a bad sector. */

@@ -1,11 +1,11 @@
 /** Copies files on volumes whose cached pages and sizes may be out of date. */
 
 import { chmodSync, chownSync, closeSync, openSync, readSync, rmSync, statSync, writeSync } from "node:fs";
+import { systemCode } from "../../../core/base/errors.ts";
 import { MIB } from "../../../core/limits.ts";
 import { flushFileNow } from "../../runtime/flush.ts";
 import { type LibcCalls, tryLoadLibc } from "../../runtime/libc.ts";
 import { POSIX_FADV_DONTNEED } from "../../runtime/linux.ts";
-import { systemCode } from "./file-failure.ts";
 
 let libc: LibcCalls<"posix_fadvise"> | undefined;
 

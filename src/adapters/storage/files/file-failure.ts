@@ -1,10 +1,5 @@
 /** Translates failed file system calls in a data directory into QdfsErrors. */
-import { type ErrorCode, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
-
-/** The system's code of a failure (ENOENT …). Empty for any other error. */
-export function systemCode(error: unknown): string {
-  return error instanceof Error && "code" in error && typeof error.code === "string" ? error.code : "";
-}
+import { type ErrorCode, isOperatingFailure, messageOf, QdfsError, systemCode } from "../../../core/base/errors.ts";
 
 /** Transient failures. After any other failure, the directory or its disk cannot be relied on. */
 const OURS: Readonly<Record<string, ErrorCode>> = {

@@ -5,11 +5,11 @@
 
 import { closeSync, constants, fstatSync, open, writev } from "node:fs";
 import { promisify } from "node:util";
+import { systemCode } from "../../../core/base/errors.ts";
 import { KIB, MIB } from "../../../core/limits.ts";
 import { type LibcCalls, tryLoadLibc } from "../../runtime/libc.ts";
 import { MADV_HUGEPAGE, MAP_SHARED, MFD_CLOEXEC, PROT_READ } from "../../runtime/linux.ts";
 import { loadIsResident } from "./cached-read.ts";
-import { systemCode } from "./file-failure.ts";
 
 export const HUGE_PAGE_BYTES: number = 2 * MIB;
 const FILE_BYTES_MIN = 256 * KIB;

@@ -3,12 +3,11 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import * as v from "valibot";
-import { QdfsError } from "../../../core/base/errors.ts";
+import { QdfsError, systemCode } from "../../../core/base/errors.ts";
 import { parseJson } from "../../../core/base/json.ts";
 import { KEY_IN_VARIABLE, KMS_VARIABLE } from "../../../core/base/minio-kms-key.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { STORE_LEVEL } from "../../../core/cluster/levels/store-level.ts";
-import { systemCode } from "./file-failure.ts";
 import { replaceSmallFile } from "./small-file.ts";
 
 export type ServerRole = "datanode" | "supernode";

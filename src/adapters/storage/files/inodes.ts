@@ -1,8 +1,9 @@
 /** Counts the inodes of a file system. Without a free one, no file can be created, however many bytes are free. */
 import { rmSync, type StatsFs, statfsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { systemCode } from "../../../core/base/errors.ts";
 import { type Inodes, inodeGoalOf, UNLIMITED_INODES } from "../../../core/base/inodes.ts";
-import { isOutOfSpace, systemCode } from "./file-failure.ts";
+import { isOutOfSpace } from "./file-failure.ts";
 
 function reportedInodes(directory: string): Inodes {
   return inodesIn(statfsSync(directory));

@@ -7,12 +7,11 @@ import { randomBytes } from "node:crypto";
 import { realpathSync } from "node:fs";
 import { relative, sep } from "node:path";
 import { withReadAdvice } from "../../../core/base/container-advice.ts";
-import { messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { messageOf, QdfsError, systemCode } from "../../../core/base/errors.ts";
 import { KEY_IN_VARIABLE, KMS_VARIABLE, kmsKeyIn, requireKmsKey } from "../../../core/base/minio-kms-key.ts";
 import { decodeText, readUpTo } from "../../../core/base/saved-file.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { stripQuotes } from "../../../core/base/text.ts";
-import { systemCode } from "./file-failure.ts";
 import { KEY_BYTES, SealingKey } from "./sealing-key.ts";
 
 export interface KeyFiles {

@@ -5,9 +5,9 @@
 import { closeSync, fstatSync, openSync, renameSync, rmSync, unlinkSync } from "node:fs";
 import { rename } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { systemCode } from "../../../core/base/errors.ts";
 import { syncDirectoryNow } from "./directory-sync.ts";
 import { copyOpenFile } from "./file-copy.ts";
-import { systemCode } from "./file-failure.ts";
 
 /** Copies are synchronous, so one name is enough, and the next copy replaces what a crash has left. */
 const PARTIAL_COPY = "moving";

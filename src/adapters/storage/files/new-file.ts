@@ -6,8 +6,8 @@
  */
 import { closeSync, constants, fstatSync, ftruncate, open, openSync, read, statfsSync, write } from "node:fs";
 import { promisify } from "node:util";
+import { systemCode } from "../../../core/base/errors.ts";
 import { flushFile } from "../../runtime/flush.ts";
-import { systemCode } from "./file-failure.ts";
 
 /** Direct writes begin and end at a multiple of this, in the file and in memory. No disk has larger blocks. */
 const BLOCK_BYTES = 4096;

@@ -1,7 +1,7 @@
 /** A note is a text file in a data directory. `qdfs doctor` reports its event until the operator deletes it. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { systemCode } from "./file-failure.ts";
+import { systemCode } from "../../../core/base/errors.ts";
 
 const NOTE_CHARS_MAX = 1_000;
 /** A running server looks this often whether the operator has deleted a note. */

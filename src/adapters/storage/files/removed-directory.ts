@@ -1,9 +1,8 @@
 /** Notices that the data directory of a running server was removed. Its open databases would go on accepting writes. */
 import { statSync } from "node:fs";
 import { join } from "node:path";
-import { QdfsError } from "../../../core/base/errors.ts";
+import { QdfsError, systemCode } from "../../../core/base/errors.ts";
 import { DIRECTORY_STAMP_FILE } from "./directory-stamp.ts";
-import { systemCode } from "./file-failure.ts";
 import { readIdentity } from "./identity.ts";
 
 export function directoryRemoved(path: string): QdfsError {

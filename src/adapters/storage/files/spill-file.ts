@@ -7,12 +7,11 @@ import { constants, type FileHandle, open, rm, statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { Semaphore } from "../../../core/base/concurrency/semaphore.ts";
-import { messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { messageOf, QdfsError, systemCode } from "../../../core/base/errors.ts";
 import { freeBytes } from "../../../core/base/memory/free-bytes.ts";
 import { KIB, MIB, SPILL_FREE_BYTES_MIN } from "../../../core/limits.ts";
 import type { Log, OpenSpill, Spill } from "../../../core/ports.ts";
 import { spaceIn } from "./disk-space.ts";
-import { systemCode } from "./file-failure.ts";
 import { KEY_BYTES, transform } from "./sealing-key.ts";
 
 /** Bytes are encrypted and moved in steps of this size, between which other requests are served. */

@@ -1,8 +1,8 @@
 /** Tells on what kind of volume a directory is. Outside Linux, every volume counts as local. */
 import { readFileSync, realpathSync } from "node:fs";
 import { dirname, resolve } from "node:path";
+import { systemCode } from "../../../core/base/errors.ts";
 import { type MountEntry, parseMountTable } from "../../runtime/mount-table.ts";
-import { systemCode } from "./file-failure.ts";
 
 export interface Volume {
   /** The type of the file system, such as `ext4`, `nfs4` or `fuse.mergerfs`. It is empty if it is unknown. */

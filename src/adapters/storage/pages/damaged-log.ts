@@ -6,8 +6,8 @@
  * next one begins. So if several of them follow a broken frame, that frame was once intact on the disk.
  */
 
+import { systemCode } from "../../../core/base/errors.ts";
 import { FailingFile } from "../files/failing-file.ts";
-import { systemCode } from "../files/file-failure.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { framesOf } from "../sqlite/log-frames.ts";
 import { withReadOnly } from "../sqlite/read-only.ts";

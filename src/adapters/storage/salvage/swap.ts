@@ -6,12 +6,11 @@
 import { closeSync, existsSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import * as v from "valibot";
-import { QdfsError } from "../../../core/base/errors.ts";
+import { QdfsError, systemCode } from "../../../core/base/errors.ts";
 import { MIB } from "../../../core/limits.ts";
 import { flushFileNow } from "../../runtime/flush.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { FailingFile } from "../files/failing-file.ts";
-import { systemCode } from "../files/file-failure.ts";
 import { requireClaim } from "../files/held-claims.ts";
 import { withReserve } from "../files/reserve.ts";
 import { SALVAGE_PLAN } from "../salvage-advice.ts";

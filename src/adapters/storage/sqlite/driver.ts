@@ -5,9 +5,8 @@
  */
 
 import type BetterSqlite3 from "better-sqlite3";
-import { messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { messageOf, QdfsError, systemCode } from "../../../core/base/errors.ts";
 import { setNativeVariable } from "../../runtime/libc.ts";
-import { systemCode } from "../files/file-failure.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 
 export type Connection = BetterSqlite3.Database;

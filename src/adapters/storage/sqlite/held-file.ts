@@ -5,8 +5,9 @@
  */
 import { closeSync, fstatSync, openSync, readSync, rmSync, type Stats, statSync, utimesSync, writeSync } from "node:fs";
 import { dirname } from "node:path";
+import { systemCode } from "../../../core/base/errors.ts";
 import { copyDurably, copyOpenFile } from "../files/file-copy.ts";
-import { isOutOfSpace, systemCode } from "../files/file-failure.ts";
+import { isOutOfSpace } from "../files/file-failure.ts";
 import { requireClaim } from "../files/held-claims.ts";
 import type { Volume } from "../files/volume.ts";
 

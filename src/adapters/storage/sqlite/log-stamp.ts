@@ -7,7 +7,7 @@
  * numbers that are read with the log. That also holds after a crash at any moment, and for transactions that write no stamp.
  */
 import { existsSync, rmSync } from "node:fs";
-import { systemCode } from "../files/file-failure.ts";
+import { systemCode } from "../../../core/base/errors.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { logFileBytes } from "./copy-guard.ts";
 import type { Connection } from "./driver.ts";

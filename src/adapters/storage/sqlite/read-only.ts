@@ -6,7 +6,7 @@
  * `immutable`, it ignores the log, and does not create one.
  */
 import { closeSync, existsSync, openSync, readSync, realpathSync, rmSync, statSync } from "node:fs";
-import { systemCode } from "../files/file-failure.ts";
+import { systemCode } from "../../../core/base/errors.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { logFileBytes } from "./copy-guard.ts";
 import { type Connection, openConnection } from "./driver.ts";

@@ -2,8 +2,8 @@
 
 import { existsSync, renameSync, rmSync, statfsSync, statSync } from "node:fs";
 import { detailsOf } from "../../../core/base/error-details.ts";
-import { messageOf } from "../../../core/base/errors.ts";
-import { fileFailure, systemCode } from "../files/file-failure.ts";
+import { messageOf, systemCode } from "../../../core/base/errors.ts";
+import { fileFailure } from "../files/file-failure.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { type Database, damaged, inspectDatabase, isDamage } from "./sqlite.ts";
 

@@ -4,11 +4,10 @@
  */
 import { existsSync, renameSync, rmSync, statSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
-import { codeOf, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { codeOf, messageOf, QdfsError, systemCode } from "../../../core/base/errors.ts";
 import { POSSIBLE_LOSS, REPLACED_DATABASE } from "../../../core/cluster/health/replaced-database.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { FailingFile } from "../files/failing-file.ts";
-import { systemCode } from "../files/file-failure.ts";
 import { requireClaim } from "../files/held-claims.ts";
 import { readNote, watchNotes } from "../files/notes.ts";
 import { withReserve } from "../files/reserve.ts";

@@ -9,7 +9,15 @@
 import { closeSync, fstatSync, readSync, renameSync, writeSync } from "node:fs";
 import { dirname } from "node:path";
 import { type DetailsOf, detailsOf } from "../../../core/base/error-details.ts";
-import { assert, codeOf, type ErrorCode, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import {
+  assert,
+  codeOf,
+  type ErrorCode,
+  isOperatingFailure,
+  messageOf,
+  QdfsError,
+  systemCode,
+} from "../../../core/base/errors.ts";
 import { limitToBudget } from "../../../core/base/memory/memory-budget.ts";
 import { Histogram } from "../../../core/base/metrics/histogram.ts";
 import { REFUSED_FILES_ADVICE } from "../../../core/cluster/health/refused-files.ts";
@@ -20,7 +28,7 @@ import { syncDirectoryNow } from "../files/directory-sync.ts";
 import { DiskLatency } from "../files/disk-latency.ts";
 import { refusesBytes } from "../files/disk-space.ts";
 import { dropCachedPages } from "../files/file-copy.ts";
-import { fileFailure, systemCode } from "../files/file-failure.ts";
+import { fileFailure } from "../files/file-failure.ts";
 import { requireClaim } from "../files/held-claims.ts";
 import { withReserve } from "../files/reserve.ts";
 import type { SealingKey } from "../files/sealing-key.ts";

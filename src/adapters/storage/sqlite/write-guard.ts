@@ -6,10 +6,10 @@
 import { closeSync, existsSync, openSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { untilSharedMs } from "../../../core/base/concurrency/rest.ts";
-import { isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
+import { isOperatingFailure, QdfsError, systemCode } from "../../../core/base/errors.ts";
 import { tryLoadLibc } from "../../runtime/libc.ts";
 import { endProcess } from "../../runtime/runtime.ts";
-import { fileFailure, systemCode } from "../files/file-failure.ts";
+import { fileFailure } from "../files/file-failure.ts";
 import { requireClaim } from "../files/held-claims.ts";
 import { directoryRemoved } from "../files/removed-directory.ts";
 import { volumeOf } from "../files/volume.ts";

@@ -7,11 +7,12 @@
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { systemCode } from "../../../core/base/errors.ts";
 import { codecOf, mapCodec } from "../../../core/wire/codec.ts";
 import type { ClusterMap, StoredVote } from "../../../core/wire/generated/messages.ts";
 import { DIRECTORY_STAMP_FILE, wasCopied } from "../files/directory-stamp.ts";
 import { syncDirectoryNow } from "../files/directory-sync.ts";
-import { fileFailure, systemCode } from "../files/file-failure.ts";
+import { fileFailure } from "../files/file-failure.ts";
 import { requireClaim } from "../files/held-claims.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { replaceSmallFile } from "../files/small-file.ts";

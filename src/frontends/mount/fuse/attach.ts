@@ -4,7 +4,7 @@ import { statfs } from "node:fs/promises";
 import { mountAt } from "../../../adapters/runtime/mount-table.ts";
 import { realTimers } from "../../../adapters/runtime/runtime.ts";
 import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
-import { QdfsError } from "../../../core/base/errors.ts";
+import { QdfsError, systemCode } from "../../../core/base/errors.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { MountFlag, mount, receiveDescriptor, socketPair, unmount } from "./libc.ts";
 import { TRANSFER_BYTES_MAX } from "./requests.ts";
@@ -138,8 +138,4 @@ export async function removeDeadMount(point: string): Promise<boolean> {
   await detach(point);
   await removeDeadMount(point);
   return true;
-}
-
-export function systemCode(error: unknown): string {
-  return error instanceof Error && "code" in error ? String(error.code) : "";
 }

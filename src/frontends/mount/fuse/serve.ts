@@ -1,10 +1,10 @@
 /** Mounts a FileSystem through FUSE. The process must never access its own mount, or it would deadlock. */
 import { writeFileSync, writeSync, writevSync } from "node:fs";
 import { type MountEntry, mountAt } from "../../../adapters/runtime/mount-table.ts";
-import { QdfsError } from "../../../core/base/errors.ts";
+import { QdfsError, systemCode } from "../../../core/base/errors.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import type { FileSystem } from "../types.ts";
-import { type AttachOptions, attach, detach, systemCode } from "./attach.ts";
+import { type AttachOptions, attach, detach } from "./attach.ts";
 import type { Notices } from "./notices.ts";
 import { processesOf } from "./processes.ts";
 import { Reader } from "./reader.ts";

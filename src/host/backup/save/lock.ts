@@ -7,10 +7,10 @@ import { readFileSync, readlinkSync } from "node:fs";
 import { hostname } from "node:os";
 import * as v from "valibot";
 import { Semaphore } from "../../../core/base/concurrency/semaphore.ts";
-import { assert, ignoreFailure, QdfsError, withDetails } from "../../../core/base/errors.ts";
+import { assert, ignoreFailure, QdfsError, systemCode, withDetails } from "../../../core/base/errors.ts";
 import { parseJson } from "../../../core/base/json.ts";
 import type { Cancel, Timers } from "../../../core/ports.ts";
-import { concernsAllFiles, systemCodeOf } from "../../local/local-failure.ts";
+import { concernsAllFiles } from "../../local/local-failure.ts";
 import { LOCKS } from "../format/records.ts";
 import type { Target, TargetFile } from "../target/target.ts";
 
@@ -163,6 +163,6 @@ function hasEnded(pid: number): boolean {
   try {
     return !process.kill(pid, 0);
   } catch (error) {
-    return systemCodeOf(error) === "ESRCH";
+    return systemCode(error) === "ESRCH";
   }
 }

@@ -6,10 +6,10 @@ import { dirname, join, resolve } from "node:path";
 import { flushFile } from "../../../adapters/runtime/flush.ts";
 import { DirectorySync } from "../../../adapters/storage/files/directory-sync.ts";
 import { NewFile } from "../../../adapters/storage/files/new-file.ts";
-import { QdfsError, withDetails } from "../../../core/base/errors.ts";
+import { QdfsError, systemCode, withDetails } from "../../../core/base/errors.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { isVolumeEntry } from "../../../core/base/volume-entries.ts";
-import { asLocalFailure, systemCodeOf } from "../../local/local-failure.ts";
+import { asLocalFailure } from "../../local/local-failure.ts";
 import { assertDeletable, type ByteRange, FILE_BYTES_MAX, HEADER_FILE, type Target, type TargetFile } from "./target.ts";
 
 /** Linux's numbers for ext4, XFS and Btrfs. */
@@ -129,7 +129,7 @@ export class DirectoryTarget implements Target {
       return await work(path);
     } catch (error) {
       const failure = asLocalFailure(error, path);
-      if (systemCodeOf(error) !== "EACCES") throw failure;
+      if (systemCode(error) !== "EACCES") throw failure;
       throw withDetails(failure, { denied: true, hint: "the user who runs this command must own the backup and all its files" });
     }
   }
@@ -171,6 +171,6 @@ async function writeDirectly(path: string, bytes: Uint8Array): Promise<void> {
 
 function ignoring(...codes: readonly string[]): (error: unknown) => undefined {
   return (error) => {
-    if (!codes.includes(systemCodeOf(error) ?? "")) throw error;
+    if (!codes.includes(systemCode(error))) throw error;
   };
 }

@@ -9,12 +9,11 @@ import { withReserve } from "../../../adapters/storage/files/reserve.ts";
 import { deviceOf } from "../../../adapters/storage/files/same-disk.ts";
 import { volumeOf } from "../../../adapters/storage/files/volume.ts";
 import { mapInDirectory } from "../../../adapters/storage/supernode/map-repair.ts";
-import { QdfsError } from "../../../core/base/errors.ts";
+import { QdfsError, systemCode } from "../../../core/base/errors.ts";
 import { asFailure } from "../../../core/base/failure.ts";
 import type { DiskFault } from "../../../core/cluster/health/disk-problem.ts";
 import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
 import { missingMount, noteMount } from "../../local/expected-mounts.ts";
-import { systemCodeOf } from "../../local/local-failure.ts";
 import { hasMoveRecord } from "../../minio/migration-record.ts";
 import { refusePartlyEncrypted } from "../server-directories.ts";
 import { asDataDirFailure, clusterRootOf, isServerDirectory, refuseNewStoreOnForeignData, SUPER } from "../up-directory.ts";
@@ -181,7 +180,7 @@ export function inspectDirectory(path: string, keyFiles: KeyFiles | undefined): 
     };
   } catch (error) {
     const failure = asFailure(error instanceof QdfsError ? error : asDataDirFailure(error, path));
-    return unusableDirectory(path, failure, DISK_ERRORS.includes(systemCodeOf(error) ?? "") ? "failed" : undefined);
+    return unusableDirectory(path, failure, DISK_ERRORS.includes(systemCode(error)) ? "failed" : undefined);
   }
 }
 
@@ -189,9 +188,9 @@ function namesIn(path: string): readonly string[] {
   try {
     return readdirSync(path);
   } catch (error) {
-    if (systemCodeOf(error) === "ENOENT") return [];
+    if (systemCode(error) === "ENOENT") return [];
     // An unused mount point is often closed to everybody but root.
-    if (systemCodeOf(error) === "EACCES" && missingMount(path) !== undefined) return [];
+    if (systemCode(error) === "EACCES" && missingMount(path) !== undefined) return [];
     throw error;
   }
 }

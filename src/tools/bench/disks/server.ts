@@ -5,6 +5,7 @@
 import { fstatSync, openSync, readSync, writeSync, writevSync } from "node:fs";
 import { constants } from "node:os";
 import { NO_BYTES } from "../../../core/base/bytes.ts";
+import { systemCode } from "../../../core/base/errors.ts";
 import {
   encodeAttributes,
   encodeHeader,
@@ -14,7 +15,6 @@ import {
   OpenAs,
 } from "../../../frontends/mount/fuse/replies.ts";
 import { Op, REQUEST_BYTES_MAX, Request, TRANSFER_BYTES_MAX } from "../../../frontends/mount/fuse/requests.ts";
-import { systemCodeOf } from "../../../host/local/local-failure.ts";
 import { DiskModel } from "./model.ts";
 
 /** The descriptor of /dev/fuse that the parent has mounted. */
@@ -75,7 +75,7 @@ for (;;) {
     const parts = body === undefined ? [] : [body];
     writevSync(DEVICE, [encodeHeader(request.unique, body === undefined ? constants.errno.ENOSYS : 0, parts), ...parts]);
   } catch (error) {
-    const code = systemCodeOf(error);
+    const code = systemCode(error);
     if (code === "ENODEV" || code === "ECONNABORTED") break;
     if (code !== "ENOENT" && code !== "EINTR") throw error; // these two mean that a request was interrupted
   }
