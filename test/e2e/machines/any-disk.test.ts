@@ -42,8 +42,6 @@ withDisks(2, "an existing store changes only on request, and can step back", asy
 withDisks(2, "a SuperNode that has joined just before a crash lets its disk serve alone", async (store, { mount }) => {
   const { machine } = store;
   await store.create("--supernodes", "1");
-  // One disk of two serves only the puts of which it has heard that they were completed (lost-marks.ts).
-  await Bun.sleep(5_000);
   await machine.stop();
   const { child } = machine.start([...store.list, "--supernodes", "3"]);
   await until(() => store.signal(USUAL[1], 0), "the second SuperNode starts");

@@ -137,7 +137,6 @@ for (const [what, key] of Object.entries({
       expect(await Promise.all(urls.map((url) => statusOf(url)))).toEqual([403, 200, 200, 200]);
       expect([await signIn(ROOT_KEY), await signIn(key)]).toEqual([401, 200]);
     };
-    await Bun.sleep(5_000); // as in the next test
     await machine.stop();
     await store.takeAway(1);
     const variables = { MINIO_ROOT_USER: key.accessKey, MINIO_ROOT_PASSWORD: key.secretKey };
@@ -155,8 +154,6 @@ for (const [what, key] of Object.entries({
 
 withDisks(2, "a newly declared bucket waits for the missing disk, while the other buckets are served", async (store) => {
   const { machine } = store;
-  // One disk of two serves only the puts of which it has heard that they were completed (lost-marks.ts).
-  await Bun.sleep(5_000);
   await machine.stop();
   await store.takeAway(2);
   const run = machine.start([...store.list, "--bucket", "awaited"], ROOT_ENV);
