@@ -5,13 +5,22 @@ import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../core/base/errors.ts";
 import { formatCount, formatSize } from "../core/base/units.ts";
-import type { KindRates } from "./bench-rates.ts";
 import { checksumOfFile, treeOf, writeRandomFile } from "./file-trees.ts";
 import type { LocalCluster } from "./local-cluster.ts";
 import { Narrator } from "./narrator.ts";
 import { ROOT } from "./repository.ts";
 import type { ServerProcess } from "./server-process.ts";
 import { measureTime, play, seconds } from "./show.ts";
+
+/** The fields of a `qdfs bench --json` result that the tools read. Tools only use the executable's output, as users do. */
+interface KindRates {
+  readonly count: number;
+  readonly errors: number;
+  readonly perSec: number;
+  readonly p50Ms: number;
+  readonly p99Ms: number;
+  readonly maxMs: number;
+}
 
 const BIG_FILE_BYTES = 256 * 2 ** 20;
 /** Real directories that every checkout has. */

@@ -15,7 +15,6 @@ import { canDrain } from "../cluster/membership/replacement.ts";
 import { FREE_BYTES_MIN } from "../limits.ts";
 import type { ClusterMap, NodeAlarm, NodeStatus } from "../wire/generated/messages.ts";
 import { NodeState, Standing } from "../wire/generated/messages.ts";
-import { formatOverCapacity } from "./capacity.ts";
 import { drain, lastResortHints, moreRoom } from "./disk-advice.ts";
 import { type DoctorFinding, finding, type Severity } from "./finding.ts";
 import type { FindingKind } from "./kinds.ts";
@@ -180,4 +179,11 @@ function alarmFinding(observations: Observations, { node, alarm }: NodeAlarm): r
   const salvage = kind === "damaged-database" && hasOnlyCopies(map, node) ? salvageHints(observations) : [];
   const steps = salvage.length > 0 ? salvage : [...fix(nodeName(node)), ...lastResort];
   return [finding(kind as FindingKind, severity, what, { count, examples: formatAlarm(alarm), fix: steps })];
+}
+
+/** `--capacity` is a plan and not a limit, so the doctor has to say when it is exceeded. Undefined: it is not. */
+function formatOverCapacity({ node, usedBytes, capacityBytes }: NodeStatus): string | undefined {
+  if (capacityBytes === 0 || usedBytes <= capacityBytes) return undefined;
+  const above = `${formatSize(usedBytes - capacityBytes)} more than its --capacity of ${formatSize(capacityBytes)}`;
+  return `${nodeName(node.number)} holds ${above}; writes continue until its disk is full`;
 }
