@@ -103,13 +103,16 @@ test("the table of alarms has every kind", () => {
   expect(Object.keys(ALARM_KINDS).filter((kind) => !rows?.includes(`\`${kind}\``))).toEqual([]);
 });
 
-test("every file that a comment names exists", () => {
-  const names = new Set(["*.*", "{src,test,docs,proto}/**/*.*"].flatMap(find).map((file) => basename(file)));
-  const dead = find("src/**/*.ts").flatMap((file) =>
+test("every file that a comment names exists, at the path as it is written", () => {
+  const files = Map.groupBy(["*.*", "{src,test,docs,proto}/**/*.*"].flatMap(find), (file) => basename(file));
+  // A path may leave out folders at its beginning, or be relative to the comment's file.
+  const exists = (path: string, from: string): boolean =>
+    files.get(basename(path))?.some((file) => `/${file}`.endsWith(`/${path}`) || file === join(dirname(from), path)) ?? false;
+  const dead = find("{src,test}/**/*.{ts,tsx}").flatMap((file) =>
     [...read(file).matchAll(/^\s*(?:\/\*\*|\*|\/\/).*$/gm)].flatMap(([comment]) =>
-      (comment.match(/[\w.-]+\.(?:ts|md|qnt|proto)\b/g) ?? [])
-        .filter((name) => !names.has(name))
-        .map((name) => `${file}: ${name}`),
+      (comment.match(/[\w./-]+\.(?:tsx?|md|qnt|proto)\b/g) ?? [])
+        .filter((path) => !exists(path, file))
+        .map((path) => `${file}: ${path}`),
     ),
   );
   expect(dead).toEqual([]);

@@ -191,7 +191,7 @@ export const CATALOGUE_BEHIND_MS = 10_000;
 export const ERASED_KEPT_MAX = 65_536;
 /** Time between two heartbeats of a DataNode. */
 export const HEARTBEAT_MS = 500;
-/** A DataNode may vanish this often before it is held back (cluster/flap-damping.ts). */
+/** A DataNode may vanish this often before it is held back (cluster/health/flap-damping.ts). */
 export const FLAPS_FREE = 2;
 /** It is held back until it has been steady for this long. The time doubles with every further flap, up to the maximum. */
 export const FLAP_HOLD_MS = 5_000;

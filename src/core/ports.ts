@@ -106,7 +106,7 @@ export interface LamportCounter {
   observe(counter: number): void;
 }
 
-/** What DataNodes exchange about their disks on every session (cluster/lineage.ts). */
+/** What DataNodes exchange about their disks on every session (cluster/map/lineage.ts). */
 export interface DiskWitness {
   /** The commit count of our own disk (P34). Every batch carries it. 0: this DataNode does not serve yet. */
   commits(): number;

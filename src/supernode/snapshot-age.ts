@@ -1,4 +1,4 @@
-/** Logs how old the data is after a snapshot was restored (cluster/snapshot.ts). */
+/** Logs how old the data is after a snapshot was restored (cluster/map/snapshot.ts). */
 
 import { type NodeNumber, nodeName } from "../core/base/ids.ts";
 import { shellCommand } from "../core/base/shell.ts";

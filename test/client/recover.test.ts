@@ -1,4 +1,4 @@
-/** What `qdfs recover` gives up, and when it refuses. e2e/replacement.test.ts runs it on real machines. */
+/** What `qdfs recover` gives up, and when it refuses. e2e/cluster/replacement.test.ts runs it on real machines. */
 import { expect, test } from "bun:test";
 import { planRecovery } from "../../src/client/admin/recover.ts";
 import { observedMembers } from "../core/doctor/fakes.ts";

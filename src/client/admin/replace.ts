@@ -1,6 +1,6 @@
 /**
- * Replaces failed DataNodes by the empty directories at their addresses (cluster/replacement.ts). Each step is stored in the map
- * and skipped if it is done already, so an interrupted replacement continues when it is run again.
+ * Replaces failed DataNodes by the empty directories at their addresses (cluster/membership/replacement.ts). Each step is stored
+ * in the map and skipped if it is done already, so an interrupted replacement continues when it is run again.
  */
 
 import { again, deadline, retry } from "../../core/base/concurrency/retry.ts";

@@ -1,4 +1,4 @@
-/** Chunk transfers that keep the heap small (base/heap-collector.ts). */
+/** Chunk transfers that keep the heap small (base/memory/heap-collector.ts). */
 
 import type { ChunkId } from "../../core/base/ids.ts";
 import { HeapCollector } from "../../core/base/memory/heap-collector.ts";

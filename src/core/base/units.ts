@@ -244,7 +244,7 @@ function twoUnits(seconds: number, [large, largeName]: [number, string], [small,
   return `${Math.floor(seconds / large)} ${largeName}${rest > 0 ? ` ${rest} ${smallName}` : ""}`;
 }
 
-/** A suspicion level (cluster/phi-detector.ts): `0`, `2.3`, `17`, up to `99`. */
+/** A suspicion level (cluster/health/phi-detector.ts): `0`, `2.3`, `17`, up to `99`. */
 export function formatPhi(phi: number): string {
   if (phi < 0.05) return "0";
   return phi < 10 ? phi.toFixed(1) : `${Math.min(99, Math.round(phi))}`;

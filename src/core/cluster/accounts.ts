@@ -30,7 +30,7 @@ export function openCluster(): QdfsError {
   );
 }
 
-/** The S3 account with which gateways act for all users (buckets/users/account.ts). */
+/** The S3 account with which gateways act for all users (iam/users/account.ts). */
 export const USERS_ACCOUNT = "s3-users";
 export const USERS_ACCESS_KEY_PREFIX = "qdfs-users-";
 

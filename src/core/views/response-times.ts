@@ -66,7 +66,10 @@ export interface QuorumTimes {
 /** The estimate samples this many partitions. */
 const PARTITIONS_ASKED = 32;
 
-/** What reads and writes take with any quorum of `n` copies, as the adaptive quorum expects it (cluster/adaptive-quorum.ts). */
+/**
+ * What reads and writes take with any quorum of `n` copies, as the adaptive quorum expects it
+ * (cluster/quorum/adaptive-quorum.ts).
+ */
 export function timesWith(map: ClusterMap, nodes: Nodes, n: number): (quorum: QuorumSize) => QuorumTimes {
   const candidates = placeable(map);
   if (candidates.length < n) return () => ({ readMs: null, writeMs: null });

@@ -1,7 +1,7 @@
 /**
- * What DataNodes need from a bucket's settings: when it had versioning (cluster/versioning.ts), whether it has a trash, and its
- * lifecycle rules. A coordinator reads them before a head drops a version, and then caches them briefly. Whoever changes the
- * settings waits that long before answering, or has the cache dropped (P64).
+ * What DataNodes need from a bucket's settings: when it had versioning (cluster/retention/versioning.ts), whether it has a trash,
+ * and its lifecycle rules. A coordinator reads them before a head drops a version, and then caches them briefly. Whoever changes
+ * the settings waits that long before answering, or has the cache dropped (P64).
  */
 
 import { NO_BYTES } from "../../core/base/bytes.ts";

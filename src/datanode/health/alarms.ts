@@ -1,6 +1,6 @@
 /**
  * The alarms of this node. They are sent with every heartbeat, and appear in `qdfs status`, /metrics and the log. An alarm has a
- * kind (cluster/alarm.ts) and the items that it is about, each with its own key. It ends when no item is left.
+ * kind (cluster/health/alarm.ts) and the items that it is about, each with its own key. It ends when no item is left.
  */
 import { QdfsError } from "../../core/base/errors.ts";
 import { FREE_INODES_MIN } from "../../core/base/inodes.ts";

@@ -1,4 +1,4 @@
-/** What this DataNode tells SuperNodes, gateways and `qdfs doctor` about its ability to serve (cluster/health.ts). */
+/** What this DataNode tells SuperNodes, gateways and `qdfs doctor` about its ability to serve (cluster/health/health.ts). */
 import type { NodeNumber } from "../../core/base/ids.ts";
 import type { Clock } from "../../core/ports.ts";
 import type { NodeHealth } from "../../core/wire/generated/messages.ts";

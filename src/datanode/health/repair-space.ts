@@ -1,7 +1,7 @@
 /**
- * Keeps catch-up, migrations and the rebuilding of shards out of the disk's headroom (cluster/headroom.ts). They ask here before
- * they store bytes that this node has never had. Replacing a damaged copy needs no permission. Work that spares the trash
- * (trash-first.ts) stops earlier, and does not hold up the rest.
+ * Keeps catch-up, migrations and the rebuilding of shards out of the disk's headroom (cluster/capacity/headroom.ts). They ask
+ * here before they store bytes that this node has never had. Replacing a damaged copy needs no permission. Work that spares the
+ * trash (trash-first.ts) stops earlier, and does not hold up the rest.
  */
 
 import { QdfsError } from "../../core/base/errors.ts";

@@ -14,7 +14,7 @@
  * replicas joined. If the last configuration that this node adopted is older than that, it may hold data from an earlier
  * membership. The others have gone on without it since then, and may have deleted and erased files. So the commit that adopts the
  * map drops this data, before the first vote. This is also correct when a new generation renumbers the configurations: see
- * cluster/generation.ts.
+ * cluster/map/generation.ts.
  */
 
 import { QdfsError } from "../../core/base/errors.ts";

@@ -1,6 +1,6 @@
 /**
  * Reads the values of condition keys from a request. A caller must not be able to satisfy a condition with input that has no
- * effect. So a key has a value only for its own actions (buckets/policy/condition-keys.ts), and only if the operation uses the
+ * effect. So a key has a value only for its own actions (iam/policy/condition-keys.ts), and only if the operation uses the
  * header or parameter that it stands for.
  */
 

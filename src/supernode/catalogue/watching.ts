@@ -3,8 +3,8 @@
  * nothing.
  *
  * The SuperNode remembers nothing about its readers. An answer is one page, and the position in it says all that is needed for
- * the next one (cluster/position.ts). So a slow reader costs nothing, and may stay away for a long time. All entries are about
- * chosen heads, because nothing else is listed (P20).
+ * the next one (cluster/map/position.ts). So a slow reader costs nothing, and may stay away for a long time. All entries are
+ * about chosen heads, because nothing else is listed (P20).
  *
  * A position in another log is continued from its bookmark for ours (P31). Without one, the reader is notified of a gap, and
  * starts over. That happens when the catalogue was rebuilt.

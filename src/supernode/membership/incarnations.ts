@@ -1,5 +1,5 @@
 /**
- * Incarnations of a SuperNode (P36). Each start on its data directory is one, as with a DataNode (cluster/lineage.ts).
+ * Incarnations of a SuperNode (P36). Each start on its data directory is one, as with a DataNode (cluster/map/lineage.ts).
  *
  * Before a new incarnation issues a map, it asks the DataNodes to follow it. A DataNode that follows an incarnation which the new
  * one does not know refuses, and the new SuperNode ends. What else the new incarnation needs depends on two questions:

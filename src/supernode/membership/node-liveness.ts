@@ -11,7 +11,7 @@ export interface NodeLiveness {
   readonly heardMs: number;
   /** The latest heartbeat. */
   readonly heartbeat: HeartbeatRequest | undefined;
-  /** The suspicion level (phi) of the accrual failure detector in cluster/phi-detector.ts. */
+  /** The suspicion level (phi) of the accrual failure detector in cluster/health/phi-detector.ts. */
   readonly suspicion: number;
   readonly flaps: number;
   readonly heldForMs: number;

@@ -17,7 +17,7 @@ const US_PER_MS = 1_000;
 /** The pseudo node number of the time series for the whole cluster. */
 const ALL: NodeNumber = 0;
 
-/** Counts by bucket (base/histogram.ts). */
+/** Counts by bucket (base/metrics/histogram.ts). */
 interface Times {
   readonly reads: Float64Array;
   readonly writes: Float64Array;

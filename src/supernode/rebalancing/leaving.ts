@@ -126,8 +126,8 @@ export class LeavingNodes {
   }
 
   /**
-   * Releases the addresses of failed DataNodes for their replacements (cluster/replacement.ts). It refuses whatever would later
-   * keep them from being declared dead, so that a replacement does not stop halfway.
+   * Releases the addresses of failed DataNodes for their replacements (cluster/membership/replacement.ts). It refuses whatever
+   * would later keep them from being declared dead, so that a replacement does not stop halfway.
    * @throws QdfsError like withVacated and partitionsLosingWrites; WRONG_STATE: data may be lost, and that is not accepted
    */
   async vacate({ nodes, dryRun, acceptLoss, cancel }: VacateRequest): Promise<VacateReply> {

@@ -1,6 +1,6 @@
 /**
  * The controller behind `--quorum adaptive`. It watches reads, writes and node states, and moves the cluster to the
- * quorum that fits best (cluster/adaptive-quorum.ts decides which).
+ * quorum that fits best (cluster/quorum/adaptive-quorum.ts decides which).
  *
  * It is deliberately slow. A move that only suits the load must save ADAPTIVE_GAIN_MIN for ADAPTIVE_CONFIRM_MS without
  * interruption, and must come ADAPTIVE_DWELL_MS after the last move. The number of moves per hour is limited, too. Only

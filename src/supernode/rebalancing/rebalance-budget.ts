@@ -1,6 +1,7 @@
 /**
- * Estimates which further partitions fit on the DataNodes outside their headroom (cluster/headroom.ts). A hash spreads files and
- * chunks over the partitions, so each is taken to have the average size. If that is wrong, the DataNode itself stops the copying.
+ * Estimates which further partitions fit on the DataNodes outside their headroom (cluster/capacity/headroom.ts). A hash spreads
+ * files and chunks over the partitions, so each is taken to have the average size. If that is wrong, the DataNode itself stops
+ * the copying.
  */
 
 import type { NodeNumber } from "../../core/base/ids.ts";

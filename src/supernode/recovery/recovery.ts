@@ -1,5 +1,5 @@
 /**
- * Recovers the map of a SuperNode that lost it, or has only a backup, from the DataNodes (P17; cluster/generation.ts
+ * Recovers the map of a SuperNode that lost it, or has only a backup, from the DataNodes (P17; cluster/map/generation.ts
  * has the argument). It asks every DataNode that it finds for its newest map, and to follow a new generation. When enough
  * replicas of every replica set in the newest map follow, it begins with that map. The catalogue is not recovered here.
  * It is derived data, and is rebuilt from the change logs after any start (I11).

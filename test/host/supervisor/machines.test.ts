@@ -1,4 +1,4 @@
-/** The decisions of `qdfs server` with a list. test/e2e/machines-*.test.ts run them with real processes. */
+/** The decisions of `qdfs server` with a list. The tests in test/e2e/machines run them with real processes. */
 import { describe, expect, test } from "bun:test";
 import { mkdirSync, readdirSync, renameSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { Agent } from "node:http";

@@ -1,4 +1,4 @@
-/** The parts of `qdfs recover` in a machine's server. e2e/replacement.test.ts runs the whole command. */
+/** The parts of `qdfs recover` in a machine's server. e2e/cluster/replacement.test.ts runs the whole command. */
 import { expect, test } from "bun:test";
 import { disksOfLostMachines } from "../../../src/client/admin/recover.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";

@@ -1,4 +1,4 @@
-/** Lifecycle rules in the XML of S3. cluster/lifecycle.ts explains the rules, which the DataNodes apply. */
+/** Lifecycle rules in the XML of S3. cluster/retention/lifecycle.ts explains the rules, which the DataNodes apply. */
 
 import { DAY_MS } from "../../../core/base/units.ts";
 import type { LifecycleRule } from "../../../core/cluster/retention/lifecycle.ts";

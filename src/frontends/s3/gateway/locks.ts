@@ -1,4 +1,6 @@
-/** Parses the Object Lock settings (retention, legal hold) of requests. The DataNodes enforce them (cluster/locks.ts). */
+/**
+ * Parses the Object Lock settings (retention, legal hold) of requests. The DataNodes enforce them (cluster/retention/locks.ts).
+ */
 
 import type { FileVersion } from "../../../client/types.ts";
 import type { BucketSettings } from "../../../core/bucket-settings/settings.ts";

@@ -72,7 +72,7 @@ export function Plots({ node = "" }: { readonly node?: string }) {
   );
 }
 
-/** Kinds of events (cluster/event.ts) that explain what a plot shows. */
+/** Kinds of events (cluster/health/event.ts) that explain what a plot shows. */
 const MARKED = ["node-down", "files-unavailable", "quorum-changing"];
 
 interface PlotProps extends Omit<Quantity, "valueIn"> {

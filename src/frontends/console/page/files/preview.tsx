@@ -1,4 +1,4 @@
-/** The preview of a file. Text is inserted as text, and ../content.ts explains why no media can run a script. */
+/** The preview of a file. Text is inserted as text, and console/requests/content.ts explains why no media can run a script. */
 
 import { useState } from "preact/hooks";
 import { formatRoundSize } from "../../../../core/base/units.ts";
