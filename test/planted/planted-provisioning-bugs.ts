@@ -9,7 +9,9 @@ export const PROVISIONING_BUGS: readonly UnitTestBug[] = [
       "if (false)",
       "a text in place",
     ],
-    ["lists in an embedded document may be nested without a bound", "if (isTooDeep(root))", "if (false)", "CORSRules"],
+  ]),
+  ...disabledGuards("src/core/base/json-mistake.ts", "test/cli/provisioning/declaration.test.ts", [
+    ["lists in an embedded document may be nested without a bound", "> DEPTH_MAX", "> Infinity", "CORSRules"],
   ]),
   ...disabledGuards("src/host/provisioning/bucket-plan.ts", "test/host/provisioning/plan.test.ts", [
     [
