@@ -16,7 +16,7 @@ import { salvageAdvice } from "../../core/cluster/map/salvage.ts";
 import { deadOf, standingOf, survivorsOf } from "../../core/cluster/map/standing.ts";
 import { superNodeName } from "../../core/cluster/map/supernodes.ts";
 import { requireMember } from "../../core/cluster/membership/leave.ts";
-import { nodesOn } from "../../core/cluster/membership/machines.ts";
+import { nodesOfMachine } from "../../core/cluster/membership/node-names.ts";
 import { lastAddressOf, stillRunning } from "../../core/cluster/membership/replacement.ts";
 import { unknownMachine } from "../../core/cluster/membership/retirement.ts";
 import { isListed } from "../../core/doctor/launch.ts";
@@ -110,7 +110,7 @@ function failedNode(observations: Observations, number: NodeNumber): readonly No
 }
 
 function failedOn(observations: Observations, machine: string): readonly Node[] {
-  const own = nodesOn(observations.map, machine);
+  const own = nodesOfMachine(observations.map, machine);
   if (own.length === 0) throw unknownMachine(observations.map, machine);
   const live = answering(observations);
   return own.filter((node) => !live.has(node.number) || standingOf(node) === Standing.DEAD);

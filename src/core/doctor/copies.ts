@@ -292,7 +292,7 @@ function exposedHosts(observations: Observations, live: ReadonlySet<NodeNumber>)
   if (map.policy.n === 1 && !map.storage) return [];
   const hosts = hostExposures(map, live);
   const examples = hosts.flatMap((host) => {
-    const words = host.nodes.length < 2 ? "" : formatExposure(observations, `${host.hostId} (${nodeList(host.nodes)})`, host);
+    const words = host.nodes.length < 2 ? "" : formatExposure(observations, `${host.machine} (${nodeList(host.nodes)})`, host);
     return words === "" ? [] : [words];
   });
   if (examples.length === 0) return [];

@@ -10,6 +10,7 @@ import type { NodeNumber } from "../base/ids.ts";
 import { shardHoldersOf, spareShardsOf } from "../cluster/capacity/storage.ts";
 import { type ObservedMap, writableWith } from "../cluster/health/health.ts";
 import { configurationOf, replicasOf } from "../cluster/map/map.ts";
+import { machineName } from "../cluster/membership/places.ts";
 import { reaches, readNeed } from "../register/quorum.ts";
 import type { ClusterMap, Configuration, StatusReply } from "../wire/generated/messages.ts";
 
@@ -35,6 +36,8 @@ export interface Exposure extends Outcome {
 /** The additional damage that the failure of a machine would cause. */
 export interface HostExposure extends Outcome {
   readonly hostId: string;
+  /** Its name for people. */
+  readonly machine: string;
   /** The machine's live DataNodes. */
   readonly nodes: readonly NodeNumber[];
 }
@@ -72,10 +75,11 @@ export function exposures(map: ClusterMap, live: ReadonlySet<NodeNumber>): reado
 /** For each known machine with a live DataNode, the additional damage that its failure would cause. */
 export function hostExposures(map: ClusterMap, live: ReadonlySet<NodeNumber>): readonly HostExposure[] {
   const added = additions(map, live);
-  const hosts = new Map<string, NodeNumber[]>();
-  for (const { number, hostId = "" } of map.nodes)
-    if (hostId !== "" && live.has(number)) hosts.set(hostId, [...(hosts.get(hostId) ?? []), number]);
-  return [...hosts].map(([hostId, nodes]) => ({ hostId, nodes, ...added(nodes) }));
+  const known = map.nodes.filter(({ number, hostId }) => hostId && live.has(number));
+  return [...Map.groupBy(known, ({ hostId = "" }) => hostId)].map(([hostId, own]) => {
+    const nodes = own.map(({ number }) => number);
+    return { hostId, machine: own.map(machineName)[0] || hostId, nodes, ...added(nodes) };
+  });
 }
 
 /**

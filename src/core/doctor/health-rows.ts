@@ -50,6 +50,7 @@ interface Cost {
 /** A machine, and what its failure would cost. */
 export interface HostRow {
   readonly hostId: string;
+  readonly machine: string;
   /** Its DataNodes that answer. */
   readonly nodes: readonly string[];
   /** Partitions, as in HealthRow, and the files in them. Null means unknown. */
@@ -94,6 +95,7 @@ export function healthRows(observations: Observations): readonly HealthRow[] {
 export function hostRows(observations: Observations): readonly HostRow[] {
   return hostExposures(observations.map, answering(observations)).map((exposure) => ({
     hostId: exposure.hostId,
+    machine: exposure.machine,
     nodes: exposure.nodes.map(nodeName),
     ifItDied: {
       ...costOf(observations, exposure),

@@ -16,7 +16,7 @@ export const SERVER_COLUMNS: readonly Column<HealthRow>[] = [
 ];
 
 export const MACHINE_COLUMNS: readonly Column<HostRow>[] = [
-  { title: "machine", cell: ({ hostId }) => hostId },
+  { title: "machine", cell: ({ machine }) => machine },
   { title: "DataNodes", cell: ({ nodes }) => nodes.join(", ") },
   { title: "impact if it fails", cell: ({ ifItDied }) => ifItDied.words },
 ];

@@ -1,5 +1,6 @@
 /** The names of disks and machines, as owners read and type them. */
 import { expect, test } from "bun:test";
+import { silentNodes } from "../../../src/client/admin/replace.ts";
 import { formatAuthor } from "../../../src/core/cluster/accounts.ts";
 import { parseNodeSelector, parseNodesSelector } from "../../../src/core/cluster/membership/node-names.ts";
 import { machineName, nodeLabelIn } from "../../../src/core/cluster/membership/places.ts";
@@ -7,6 +8,7 @@ import { byCause } from "../../../src/core/doctor/causes.ts";
 import { diagnose } from "../../../src/core/doctor/diagnose.ts";
 import { finding } from "../../../src/core/doctor/finding.ts";
 import { observedHeadline } from "../../../src/core/doctor/headline.ts";
+import { hostRows } from "../../../src/core/doctor/health-rows.ts";
 import { managedStart } from "../../../src/core/doctor/launch.ts";
 import { formatNodeState, nodeRow } from "../../../src/core/views/cluster.ts";
 import { formatStorageStatus } from "../../../src/core/views/storage.ts";
@@ -52,6 +54,15 @@ test("a missing disk keeps its path until another disk runs there", () => {
 test("a machine that nobody has named is called by its address, or on loopback by its host name", () => {
   const nameAt = (grpc: string) => machineName({ ...MAP.nodes[0], hostId: "nas-0123456789ab", grpc });
   expect(["10.0.0.5:7101", "127.0.0.1:7101"].map(nameAt)).toEqual(["10.0.0.5", "nas"]);
+});
+
+test("the doctor and replace call a machine as status does", () => {
+  const observed = observationsOf({ nodes: 3, hosts: Array(3).fill("nas-0123456789ab"), dead: [3] });
+  const nodes = observed.map.nodes.map((node) => ({ ...node, grpc: `127.0.0.1:710${node.number}` }));
+  const observations = { ...observed, map: { ...observed.map, nodes } };
+  expect(hostRows(observations).map(({ machine }) => machine)).toEqual(["nas"]);
+  expect(diagnose(observations).find(({ kind }) => kind === "host-exposed").examples[0]).toStartWith("nas (dn-1 and dn-2): ");
+  expect(silentNodes(observations, [{ machine: "NAS" }]).map(({ number }) => number)).toEqual([3]);
 });
 
 test("a machine is one finding only while none of its servers answers", () => {

@@ -47,7 +47,7 @@ export function parseNodesSelector(text: string): (map: ClusterMap) => readonly 
     );
   return (map) => {
     const found =
-      path !== undefined ? nodesIn(map, machine, path) : isAddress(address) ? nodesAt(map, address) : nodesOf(map, text);
+      path !== undefined ? nodesIn(map, machine, path) : isAddress(address) ? nodesAt(map, address) : nodesOfMachine(map, text);
     if (found.length > 0) return numbers(found);
     const hint =
       map.nodes.length === 0 ? "no DataNode has joined yet" : "`qdfs status` lists the DataNodes with their machines and disks";
@@ -65,7 +65,8 @@ export function namesDisk(text: string): boolean {
   return DISK.test(text);
 }
 
-function nodesOf(map: ClusterMap, machine: string): readonly Node[] {
+/** A machine may be called as `qdfs status` calls it, or by its host or its host ID. */
+export function nodesOfMachine(map: ClusterMap, machine: string): readonly Node[] {
   const listed = nodesOn(map, machine);
   return map.nodes.filter((node) => listed.includes(node) || machineName(node).toLowerCase() === machine.toLowerCase());
 }
@@ -73,7 +74,7 @@ function nodesOf(map: ClusterMap, machine: string): readonly Node[] {
 /** The DataNodes with this directory. Without any, those below it, because a mount point stands for the directories on it. */
 function nodesIn(map: ClusterMap, machine: string | undefined, path: string): readonly Node[] {
   const wanted = `${path}/`.replaceAll(/\/+/g, "/");
-  const places = (machine === undefined ? map.nodes : nodesOf(map, machine)).map((node) => placeOf(map, node));
+  const places = (machine === undefined ? map.nodes : nodesOfMachine(map, machine)).map((node) => placeOf(map, node));
   const known = places.filter(({ directory }) => directory);
   // `qdfs server` prints the subdirectory in which it keeps the DataNode.
   const exact = known.filter(({ directory }) => ["", "dn1/", ".qdfs/dn1/"].some((inner) => wanted === `${directory}/${inner}`));
