@@ -2,6 +2,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import type { Page } from "playwright-core";
 import { Windows } from "../../../src/frontends/buckets/windows.ts";
+import { UNASKED_SCAN } from "../../../src/frontends/console/buckets/space.ts";
 import { setUserSecret } from "../../../src/frontends/iam/users/changes.ts";
 import { BROWSER, flawsOf, isTooWide, TestBrowser } from "../../frontends/console/browser.ts";
 import { allow, ROOT_KEY, SharedConsole, secretOf, userWith, Visitor } from "../../frontends/console/shared-console.ts";
@@ -169,6 +170,37 @@ describe.if(LONG && BROWSER !== undefined)("the states of a page", () => {
     await go("trash/docs/hidden");
     await shows("There are no deleted files here that you may see.");
     await expectUsable();
+  });
+
+  test("a large store counts its unfinished uploads on request, and an open overview leaves a resting store alone", async () => {
+    await put("/docs/stored");
+    const { rowsMax } = UNASKED_SCAN;
+    UNASKED_SCAN.rowsMax = -1;
+    try {
+      await open("buckets/docs");
+      await shows("not counted");
+      await expectUsable();
+      await press("Count unfinished uploads");
+      await shows(/^Unfinished uploads0 B$/);
+    } finally {
+      UNASKED_SCAN.rowsMax = rowsMax;
+    }
+    const asked: string[] = [];
+    page.on("request", (request) => asked.push(new URL(request.url()).pathname));
+    const countOf = (call: string) => asked.filter((path) => path.endsWith(call)).length;
+    await go("");
+    await page
+      .getByRole("region", { name: "Reclaimable space" })
+      .getByText(/^Unfinished uploads0 B$/)
+      .waitFor();
+    await page.clock.setFixedTime(Date.now() + 600_000);
+    await page.waitForRequest(/store-space/);
+    const before = countOf("upload-space");
+    await page.waitForResponse(/status/);
+    await page.clock.setFixedTime(Date.now() + 1_200_000);
+    await page.waitForRequest(/store-space/);
+    await page.waitForResponse(/status/);
+    expect(countOf("upload-space")).toBe(before);
   });
 
   test("emptying the trash promises nothing that a bucket's history prevents", async () => {

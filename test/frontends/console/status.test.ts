@@ -1,5 +1,6 @@
 /** What the page says about made-up clusters. */
 import { expect, test } from "bun:test";
+import { Standing } from "../../../src/core/wire/generated/messages.ts";
 import { statusOf } from "../../../src/frontends/console/cluster/status.ts";
 import { observationsOf, observedMembers } from "../../core/doctor/fakes.ts";
 
@@ -68,6 +69,20 @@ test("full disks are called full, and none is said to leave the cluster without 
     expect(node).toMatchObject({ severity: "warning", state: "up, full", isFull: true });
     expect(node.ifItDied).toBe("no further outage");
   }
+});
+
+test("a DataNode is called draining only until it holds nothing", () => {
+  const observations = observationsOf({});
+  const stateWith = (held: object) => {
+    const nodes = observations.status.nodes.map((one) => ({
+      ...one,
+      ...held,
+      node: { ...one.node, standing: Standing.DRAINING },
+    }));
+    return statusOf({ ...observations, status: { ...observations.status, nodes } }).nodes[0].state;
+  };
+  const held = [{ partitions: 1 }, { partitions: 0, mayHoldShards: true }, { partitions: 0 }];
+  expect(held.map(stateWith)).toEqual(["draining", "draining", "drained"]);
 });
 
 test("a conversion to an erasure code is work in progress until it has settled", () => {
