@@ -1,6 +1,5 @@
 /** Reads files that users supply, allowing for byte order marks, UTF-16 and Windows line endings. */
 import { closeSync, createReadStream, openSync, readSync } from "node:fs";
-import { legacyHookDecode } from "@exodus/bytes/encoding-lite.js";
 
 /**
  * All bytes of a small file or a pipe, by path or descriptor.
@@ -30,5 +29,7 @@ export async function readUpToInPool(path: string, bytesMax: number): Promise<Bu
 
 /** The text in a file, with `\n` at the ends of lines. A byte order mark selects UTF-16, which PowerShell's `>` writes. */
 export function decodeText(bytes: Uint8Array): string {
+  // Every command loads this file, but most read no text.
+  const { legacyHookDecode }: typeof import("@exodus/bytes/encoding-lite.js") = require("@exodus/bytes/encoding-lite.js");
   return legacyHookDecode(bytes).replace(/\r\n?/g, "\n");
 }
