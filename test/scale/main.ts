@@ -1,4 +1,4 @@
-/** `npm run scale`: measures the figures in "How large a cluster can be" of docs/reference/capacity.md. It needs Linux. */
+/** `npm run scale`: measures the figures in "Many DataNodes" of docs/internals/scale.md. It needs Linux. */
 import { parseArgs } from "node:util";
 import { parseCount } from "../../src/core/base/units.ts";
 import { markdownTable } from "../../src/tools/markdown.ts";

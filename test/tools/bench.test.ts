@@ -3,16 +3,12 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { DiskModel, HARD_DISK, STATE_BYTES } from "../../src/tools/bench/disks/model.ts";
-import { longestGapMs } from "../../src/tools/bench/faults.ts";
 import { Figures } from "../../src/tools/bench/figures.ts";
 import { headlinesOf, requireLongRounds, scheduleOf } from "../../src/tools/bench/headlines.ts";
 import { applyLoad, putAndGet, valuesOf } from "../../src/tools/bench/load.ts";
-import { WORKLOADS } from "../../src/tools/bench/mounts.ts";
 import { PERFORMANCE_PAGE } from "../../src/tools/bench/page.ts";
 import { partName } from "../../src/tools/bench/section.ts";
-import { takeOverBlocks } from "../../src/tools/bench/sections/failover.ts";
 import { SECTIONS } from "../../src/tools/bench/sections/index.ts";
-import { mountBlocks } from "../../src/tools/bench/sections/mounts.ts";
 import { partOf, withPart } from "../../src/tools/markdown.ts";
 import { ROOT } from "../../src/tools/repository.ts";
 
@@ -85,9 +81,10 @@ test("the README shows CPU times with a ratio above 1 if qdfs takes less, and ne
   const withIdle = (...lines) => withPart(read(PERFORMANCE_PAGE), partName("idle"), lines);
   const rows = ["| no client: qdfs | 0.2 | 1,000 |", "| no client: MinIO | 0.5 | 100 |"];
   expect(headlinesOf(withIdle("|  | 1 disk | 4 disks |", ...rows)).filter((line) => line.startsWith("| idle server"))).toEqual([
-    "| idle server with 1 disk: % of a core | 0.2 | 0.5 | 2.5 |",
     "| idle server with 4 disks: % of a core | 1,000 | 100 | 0.1 |",
   ]);
+  const ahead = ["|  | 4 disks |", "| no client: qdfs | 0.2 |", "| no client: MinIO | 0.5 |"];
+  expect(headlinesOf(withIdle(...ahead))).toContain("| idle server with 4 disks: % of a core | 0.2 | 0.5 | 2.5 |");
   expect(() => headlinesOf(withIdle("|  | 1 disk | 5 disks |", ...rows))).toThrow('"4 disks"');
 });
 
@@ -99,8 +96,8 @@ test("flags can lengthen the rows of the README, but shorten only the others", (
 });
 
 test("each section has a part of the manual, which names its command", () => {
-  for (const [name, { page = PERFORMANCE_PAGE }] of SECTIONS)
-    expect(partOf(read(page), partName(name)).join(" ")).toContain(`npm run bench -- --only ${name}`);
+  for (const name of SECTIONS.keys())
+    expect(partOf(read(PERFORMANCE_PAGE), partName(name)).join(" ")).toContain(`npm run bench -- --only ${name}`);
 });
 
 test("a modelled disk charges for bytes, flushes and distant requests, once it has a kind", () => {
@@ -113,12 +110,6 @@ test("a modelled disk charges for bytes, flushes and distant requests, once it h
   expect(served.transfer("write", 0, 150_000)).toBe(3);
   expect(served.flush()).toBe(10);
   expect([watched.flushes, watched.seeks]).toEqual([2, 2]);
-});
-
-test("a wait counts from the fault, and ends when the node is back", () => {
-  expect(longestGapMs([5, 12, 40, 45], 10, 50)).toBe(28);
-  expect(longestGapMs([5, 12, 90], 10, 50)).toBe(38);
-  expect(longestGapMs([], 10, 50)).toBe(40);
 });
 
 test("a load with failed requests or wrong sizes gives no figure", async () => {
@@ -141,28 +132,4 @@ test("contents cannot be compressed, and differ even if their memory is reused",
   expect(values.idOf(first)).toMatch(/^[\da-f]{16}$/);
   expect(values.idOf(first)).not.toBe(id);
   expect(values.next()).not.toBe(first);
-});
-
-test("take-overs are shown by command and fault, with all that failed", () => {
-  const answer = (fault: string, ms: number, failed = false) => ({ fault, command: "ls", ms, failed });
-  const answers = [answer("killed", 90), answer("killed", 70), answer("killed", 80), answer("frozen", 1500, true)];
-  const counts = (failed: number) => ({ tried: 10, failed });
-  const takeOvers = {
-    count: 3,
-    answers,
-    requests: { put: counts(1), get: counts(2), list: counts(3) },
-    notifications: counts(4),
-  };
-  const page = takeOverBlocks(takeOvers).flat();
-  expect(page).toContain("| `qdfs ls` | 80 | 90 | 1,500 | 1,500 | 1 of 4 |");
-  expect(page).toContain("| 1 of 10 | 2 of 10 | 3 of 10 | 4 of 10 |");
-});
-
-test("mounts have a row for each workload, and a dash where no command does the same", () => {
-  const times = (seconds) => Object.fromEntries(Object.keys(WORKLOADS).map((name) => [name, seconds]));
-  const seconds = { qdfs: times(1.234), seaweedfs: times(0.5), command: { write: 2 } };
-  const lines = mountBlocks({ settings: { files: 2000, largeBytes: 2 ** 28, rounds: 3 }, seconds }).flat();
-  expect(lines.filter((line) => line.includes("| 1.2 | 0.5 |"))).toHaveLength(Object.keys(WORKLOADS).length);
-  expect(lines).toContain("| write 256 MiB and fsync | 1.2 | 0.5 | 2 |");
-  expect(lines).toContain("| `tar -x` of 2,000 small files | 1.2 | 0.5 | – |");
 });

@@ -7,13 +7,13 @@ import { Child } from "../../host/supervisor/child.ts";
 import { endWithThisProcess } from "../children.ts";
 import { freePort } from "../free-port.ts";
 import { withDescendants } from "./machine.ts";
-import type { Setup, StorageNode } from "./store.ts";
+import type { Setup } from "./store.ts";
 
 export async function freeAddress(): Promise<string> {
   return `127.0.0.1:${await freePort()}`;
 }
 
-export class Daemon implements StorageNode {
+export class Daemon {
   readonly #spawn: () => Child;
   #child: Child;
 
@@ -38,10 +38,6 @@ export class Daemon implements StorageNode {
     return this.#child.pid;
   }
 
-  signal(signal: NodeJS.Signals): void {
-    this.#child.kill(signal);
-  }
-
   async restart(): Promise<void> {
     await this.#stop();
     this.#child = this.#spawn();
@@ -49,7 +45,7 @@ export class Daemon implements StorageNode {
 
   /** Ends the server in an orderly way. `restart` starts it again. */
   async shutDown(): Promise<void> {
-    this.signal("SIGTERM");
+    this.#child.kill("SIGTERM");
     await this.#child.exited;
   }
 

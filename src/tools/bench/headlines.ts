@@ -5,36 +5,24 @@ import { partName } from "./section.ts";
 
 /** The README shows these rows, whatever their result. */
 const HEADLINES = [
-  { section: "container", where: "one server", rows: /^(put|get) (4 KiB, 32|64 MiB, 2)/ },
-  { section: "four-disks", where: "four disks", rows: /^(put|get) 32 MiB/ },
-  { section: "hdd", where: "modelled hard disk", rows: /^put (100 KiB, 32|128 MiB in parts)|^cold get 128/ },
-  { section: "recopy", where: "modelled hard disks", rows: /^rebuild beside/ },
-  { section: "cluster", where: "three machines", rows: /^(put|get) (4 KiB, 32|32 MiB)|^with TLS.*put/ },
+  { section: "container", where: "one server", rows: /^put 4 KiB, 32|^get 64 MiB, 2/ },
+  { section: "four-disks", where: "four disks", rows: /^put 32 MiB/ },
+  { section: "cluster", where: "three machines", rows: /^put (4 KiB, 32|32 MiB)/ },
 ] as const;
 
-/** The README shows these CPU times after the rates. Each store's figure is a cell of a table, named by its row and column. */
+/** The rows in which qdfs is furthest behind follow. Each store's figure is a cell of a table, named by its row and column. */
 const CPU_TIMES: readonly CpuTime[] = [
-  ...["1 MiB", "32 MiB"].map(
-    (size): CpuTime => ({
-      title: `four disks: CPU ms for a put of ${size}`,
-      section: "layouts",
-      qdfs: [`4 disks: put ${size}, CPU ms`, "direct shards"],
-      minio: [`4 disks: put ${size}, CPU ms`, "MinIO"],
-    }),
-  ),
-  ...["1 disk", "4 disks"].map(
-    (disks): CpuTime => ({
-      title: `idle server with ${disks}: % of a core`,
-      section: "idle",
-      qdfs: ["no client: qdfs", disks],
-      minio: ["no client: MinIO", disks],
-    }),
-  ),
   {
-    title: "three idle machines: % of a core",
-    section: "cluster",
-    qdfs: ["CPU usage when idle, % of one core", "qdfs"],
-    minio: ["CPU usage when idle, % of one core", "MinIO"],
+    title: "four disks: CPU ms for a put of 1 MiB",
+    section: "layouts",
+    qdfs: ["4 disks: put 1 MiB, CPU ms", "direct shards"],
+    minio: ["4 disks: put 1 MiB, CPU ms", "MinIO"],
+  },
+  {
+    title: "idle server with 4 disks: % of a core",
+    section: "idle",
+    qdfs: ["no client: qdfs", "4 disks"],
+    minio: ["no client: MinIO", "4 disks"],
   },
 ];
 
@@ -74,12 +62,12 @@ function rowsOf(page: string, section: string): readonly { title: string; figure
   });
 }
 
-/** A row whose duration depends on its data, such as a rebuild, can be too short despite its schedule. */
+/** @throws Error if a row of the README was measured too briefly */
 export function requireLongRounds(page: string, section: string): void {
   const short = rowsOf(page, section).find(({ hasRange }) => !hasRange);
   if (short === undefined) return;
   const { rounds, seconds } = LONG_ROUNDS;
-  throw new Error(`the README needs ${rounds} rounds of at least ${seconds} seconds for "${short.title}"; use more data`);
+  throw new Error(`the README needs ${rounds} rounds of at least ${seconds} seconds for "${short.title}"`);
 }
 
 /** @throws Error if no table of the section has this cell */

@@ -91,9 +91,9 @@ export async function prepare(client: Client, loads: readonly Load[]): Promise<n
 
 /**
  * Keeps requests in flight for the given time. Without `chosen`, each put makes a new object, and gets read the prepared objects
- * in turn. With it, each request draws one of the chosen objects at random.
+ * in turn. With it, each request draws one of the chosen objects at random. Rejects if a request has failed.
  */
-export async function tryLoad(client: Client, load: Load, durationMs: number, chosen?: Objects): Promise<KindResult> {
+export async function applyLoad(client: Client, load: Load, durationMs: number, chosen?: Objects): Promise<KindResult> {
   const { kind, sizeBytes, inFlight } = load;
   const fresh = { directory: RUNTIME.random.hex(8), files: Number.MAX_SAFE_INTEGER };
   const { directory, files } = chosen ?? (kind === "get" ? objectsToRead(sizeBytes) : fresh);
@@ -106,14 +106,8 @@ export async function tryLoad(client: Client, load: Load, durationMs: number, ch
   const startMs = RUNTIME.clock.monotonicMs();
   const endMs = await runLoad({ ...common, operations, startMs, emit: (_, counts) => total.add(counts), stopped: () => false });
   const result = total.operations((endMs - startMs) / 1000)[kind];
+  if (result.errors > 0) throw new Error(`${titleOf(load)}: requests have failed with ${JSON.stringify(result.errorCodes)}`);
   if (result.bytes !== result.count * sizeBytes) throw new Error(`${titleOf(load)}: objects have arrived with a wrong size`);
   // The rounded rate is too coarse for a few large objects.
   return { ...result, perSec: (1000 * result.count) / (endMs - startMs) };
-}
-
-/** Like `tryLoad`, but rejects if a request has failed. */
-export async function applyLoad(client: Client, load: Load, durationMs: number, chosen?: Objects): Promise<KindResult> {
-  const result = await tryLoad(client, load, durationMs, chosen);
-  if (result.errors > 0) throw new Error(`${titleOf(load)}: requests have failed with ${JSON.stringify(result.errorCodes)}`);
-  return result;
 }

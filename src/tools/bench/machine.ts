@@ -96,19 +96,6 @@ export function endedChildrenMs(): number {
   return usedMsOf("/proc/self", 13);
 }
 
-/** The CPU time that each thread of the processes has used. */
-export function threadTimes(pids: readonly number[]): readonly { pid: number; thread: string; usedMs: number }[] {
-  return pids.flatMap((pid) =>
-    readdirSync(`/proc/${pid}/task`).flatMap((thread) => {
-      try {
-        return { pid, thread, usedMs: usedMsOf(`/proc/${pid}/task/${thread}`) };
-      } catch {
-        return []; // the thread has ended
-      }
-    }),
-  );
-}
-
 /** `at` is the index of the user time, counted from the field after the name. The kernel time follows it. */
 function usedMsOf(directory: string, at = 11): number {
   const fields = readFileSync(`${directory}/stat`, "utf8")

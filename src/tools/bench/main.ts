@@ -27,7 +27,7 @@ It needs Linux, a quiet machine and 40 GB in build/. Programs that are not on th
   --rounds N        the number of rounds, whose medians the tables show; the README's rows get at least ${LONG_ROUNDS.rounds}
   --seconds S       the duration of each load in a round; the README's rows get at least ${LONG_ROUNDS.seconds}
   --objects N       the number of objects or files
-  --mib N           the MiB of data on the disk that is rebuilt, or in the file that is transferred
+  --mib N           the MiB of data on the disk that is rebuilt, or in the objects that are stored
   --print           only print the tables
   --quick           use tiny sizes to see whether everything works, and only print the tables
 
@@ -62,7 +62,7 @@ async function measure(name: string, section: Section, flags: Flags): Promise<vo
     return [...(await section.measure(scratch, { ...settings, quick: flags.quick })), caption];
   });
   process.stdout.write(`${joinBlocks(blocks)}\n`);
-  if (!flags.quick && !flags.print) publish(name, blocks, section.page);
+  if (!flags.quick && !flags.print) publish(name, blocks);
 }
 
 async function runInNamespaces(args: readonly string[]): Promise<void> {

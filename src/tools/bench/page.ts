@@ -30,8 +30,8 @@ export async function captionOf(command: string, programs: readonly Program[], d
 }
 
 /** Replaces the tables of one section, and updates the README if it quotes them. */
-export function publish(section: string, blocks: readonly Block[], page: string = PERFORMANCE_PAGE): void {
-  const text = rewrite(page, section, [joinBlocks(blocks).trimEnd()]);
+export function publish(section: string, blocks: readonly Block[]): void {
+  const text = rewrite(PERFORMANCE_PAGE, section, [joinBlocks(blocks).trimEnd()]);
   if (hasHeadlines(section)) rewrite("README.md", "npm run bench", headlinesOf(text));
 }
 

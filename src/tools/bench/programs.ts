@@ -7,13 +7,6 @@ import type { Program } from "./store.ts";
 
 const INSTALL_MS = 300_000;
 
-export const RESTIC: Program = {
-  name: "restic",
-  condaPackage: "restic",
-  versionArgs: ["version"],
-  versionPattern: /restic (\S+)/,
-};
-
 export const MC: Program = {
   name: "mc",
   condaPackage: "minio-client",

@@ -13,8 +13,6 @@ export interface Section<Used extends Setting = never> {
   readonly defaults: Readonly<Record<Used, number>>;
   /** The other programs that it runs. They are installed first, and the page names their versions. */
   readonly programs: readonly Program[];
-  /** The page with its tables, if that is not the performance page. */
-  readonly page?: string;
   /** True if it must run in network and mount namespaces of its own. */
   readonly needsNamespaces?: boolean;
   /** Resolves with its tables. `quick` asks for the smallest sizes that still try everything. */

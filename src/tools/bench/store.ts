@@ -4,13 +4,6 @@ import type { BenchTarget } from "../../verify/bench/target.ts";
 /** The part of a target of `qdfs bench` that puts and gets need. */
 export type Client = Pick<BenchTarget, "put" | "get" | "download" | "releasesContents">;
 
-/** A server process that holds data. */
-export interface StorageNode {
-  signal(signal: NodeJS.Signals): void;
-  /** Starts it again after it was killed, with the same data and ports. */
-  restart(): Promise<void>;
-}
-
 /** The executable of another store. */
 export interface Program {
   readonly name: string;
@@ -52,8 +45,6 @@ export interface Cluster<Through extends Client = Client> {
   readonly otherAddresses?: readonly string[];
   /** All server processes. */
   pids(): readonly number[];
-  /** The node to kill or freeze, and a client that does not depend on this node alone. Absent if there is one server. */
-  victim?(): Promise<{ readonly node: StorageNode; readonly client: Client }>;
 }
 
 export interface RestartableStore {

@@ -1,4 +1,4 @@
-/** `npm run bench:aged`: measures background work on fabricated stores (docs/reference/capacity.md). It needs Linux. */
+/** `npm run bench:aged`: measures background work on fabricated stores (docs/internals/scale.md). It needs Linux. */
 import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";

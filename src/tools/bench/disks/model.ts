@@ -2,23 +2,20 @@
 import { MIB } from "../../../core/limits.ts";
 
 export interface DiskKind {
-  readonly name: string;
   readonly flushMs: number;
   readonly seekMs: Readonly<Record<"read" | "write", number>>;
   readonly bytesPerSec: number;
 }
 
 /** A write seeks faster than a read, because a real disk sorts the writes between two flushes. */
-export const HARD_DISK: DiskKind = { name: "hard disk", flushMs: 10, seekMs: { read: 8, write: 2 }, bytesPerSec: 150e6 };
-export const CHEAP_SSD: DiskKind = { name: "SSD", flushMs: 5, seekMs: { read: 0, write: 0 }, bytesPerSec: 500e6 };
+export const HARD_DISK: DiskKind = { flushMs: 10, seekMs: { read: 8, write: 2 }, bytesPerSec: 150e6 };
 /** Five times slower, so that the disks are the limit even if many DataNodes and their models share two cores. */
 export const SLOWED_HARD_DISK: DiskKind = {
-  name: "slowed hard disk",
   flushMs: 50,
   seekMs: { read: 40, write: 10 },
   bytesPerSec: 30e6,
 };
-const KINDS: readonly DiskKind[] = [HARD_DISK, CHEAP_SSD, SLOWED_HARD_DISK];
+const KINDS: readonly DiskKind[] = [HARD_DISK, SLOWED_HARD_DISK];
 
 /** A request needs no seek if it begins within this distance of the end of the previous one. */
 const TRACK_BYTES = MIB;

@@ -22,7 +22,6 @@ export const capacity: Section<"objects" | "seconds"> = {
   summary: "one server with many objects, and with a tenth of them",
   defaults: { objects: 1_000_000, seconds: 3 },
   programs: [],
-  page: "docs/reference/capacity.md",
   async measure({ setupOf, cleanup }, settings) {
     const setup = setupOf("capacity", BINARY, cleanup);
     const { client, pids, crashAndStart } = await startOneServer(setup, []);

@@ -4,10 +4,9 @@ import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts"
 import { formatCount, formatRoundSize } from "../../../core/base/units.ts";
 import { KIB, MIB } from "../../../core/limits.ts";
 import { measureTime } from "../../show.ts";
-import { CHEAP_SSD, type DiskKind, type DiskModel, HARD_DISK } from "../disks/model.ts";
+import { type DiskModel, HARD_DISK } from "../disks/model.ts";
 import { mountDisk } from "../disks/mount.ts";
 import { Figures, inTurns } from "../figures.ts";
-import { scheduleOf } from "../headlines.ts";
 import {
   applyLoad,
   keyOf,
@@ -60,59 +59,49 @@ interface Row {
   run(server: Server, durationMs: number): Promise<Outcome>;
 }
 
-export const hdd = sectionOf("hdd", HARD_DISK);
-export const ssd = sectionOf("ssd", CHEAP_SSD);
+export const hdd: Section<"rounds" | "seconds"> = {
+  summary: "one server beside MinIO on a modelled hard disk, which needs root",
+  defaults: { rounds: 3, seconds: 1 },
+  programs: [MINIO],
+  async measure(scratch, settings) {
+    const { rounds, seconds, quick } = settings;
+    const pathOf = (name: string): string => join(scratch.data, name);
+    const disks = {
+      qdfs: await mountDisk(pathOf("qdfs"), scratch.cleanup),
+      MinIO: await mountDisk(pathOf("MinIO"), scratch.cleanup),
+    };
+    const servers = (await startBoth(scratch, [], WITHOUT_SCANNER)).map((server) => ({
+      ...server,
+      path: pathOf(server.name),
+      disk: disks[server.name],
+    }));
+    const listed = quick ? LISTED_OBJECTS / 10 : LISTED_OBJECTS;
+    for (const server of servers) await fill(server, listed);
+    const rates = new Figures();
+    const measureRows = async (rows: readonly Row[]): Promise<void> => {
+      for (const row of rows) {
+        say(row.title);
+        for (let round = 0; round < rounds; round++)
+          for (const server of inTurns(servers, round)) await measureOnce(server, row, seconds, rates);
+      }
+    };
+    await measureRows([...LOAD_ROWS, ...largeRows((quick ? 16 : 128) * MIB), listingRow(listed)]);
+    await measureRows(coldRows(await fillCold(servers, quick)));
+    return [rates.comparison("rates")];
+  },
+};
 
-function sectionOf(section: string, kind: DiskKind): Section<"rounds" | "seconds"> {
-  return {
-    summary: `one server beside MinIO on a modelled ${kind.name}, which needs root`,
-    defaults: { rounds: 3, seconds: 1 },
-    programs: [MINIO],
-    async measure(scratch, settings) {
-      const { quick } = settings;
-      const pathOf = (name: string): string => join(scratch.data, name);
-      const disks = {
-        qdfs: await mountDisk(pathOf("qdfs"), scratch.cleanup),
-        MinIO: await mountDisk(pathOf("MinIO"), scratch.cleanup),
-      };
-      const servers = (await startBoth(scratch, [], WITHOUT_SCANNER)).map((server) => ({
-        ...server,
-        path: pathOf(server.name),
-        disk: disks[server.name],
-      }));
-      const listed = quick ? LISTED_OBJECTS / 10 : LISTED_OBJECTS;
-      for (const server of servers) await fill(server, listed);
-      const [rates, schedule] = [new Figures(), scheduleOf(section, settings)];
-      const measureRows = async (rows: readonly Row[]): Promise<void> => {
-        for (const row of rows) {
-          say(row.title);
-          const { rounds, seconds } = schedule(row.title);
-          for (let round = 0; round < rounds; round++)
-            for (const server of inTurns(servers, round)) await measureOnce(server, row, { kind, seconds, rates });
-        }
-      };
-      await measureRows([...LOAD_ROWS, ...largeRows((quick ? 16 : 128) * MIB), listingRow(listed)]);
-      if (kind.seekMs.read > 0) await measureRows(coldRows(await fillCold(servers, quick)));
-      return [rates.comparison("rates")];
-    },
-  };
-}
-
-async function measureOnce(
-  server: Server,
-  row: Row,
-  { kind, seconds, rates }: Readonly<{ kind: DiskKind; seconds: number; rates: Figures }>,
-): Promise<void> {
+async function measureOnce(server: Server, row: Row, seconds: number, rates: Figures): Promise<void> {
   const { name, path, disk } = server;
   await row.before?.(server);
   await flushFileSystem(path);
   const { flushes, seeks } = disk;
-  disk.kind = kind;
+  disk.kind = HARD_DISK;
   const { rate, requests } = await row.run(server, 1000 * seconds);
   disk.kind = undefined;
   rates.note(row.title, name, rate, seconds);
   rates.cost("flushes").note(row.title, name, Math.round((100 * (disk.flushes - flushes)) / requests) / 100);
-  if (kind.seekMs.read > 0) rates.cost("seeks").note(row.title, name, Math.round((10 * (disk.seeks - seeks)) / requests) / 10);
+  rates.cost("seeks").note(row.title, name, Math.round((10 * (disk.seeks - seeks)) / requests) / 10);
 }
 
 async function fill({ client }: Server, listed: number): Promise<void> {

@@ -1,13 +1,14 @@
 /** The CPU time of what plain puts and gets leave out, beside MinIO. */
-import { randomBytes, randomInt } from "node:crypto";
+import { createHash, randomBytes, randomInt } from "node:crypto";
 import { existsSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { formatCount, formatRoundSize } from "../../../core/base/units.ts";
 import { KIB, MIB } from "../../../core/limits.ts";
+import { CUSTOMER_ALGORITHM, CUSTOMER_KEY } from "../../../frontends/s3-protocol/customer-key.ts";
+import { makeRepository, mountWith, shell, variablesOf } from "../client-programs.ts";
 import { putObjects, valuesOf } from "../load.ts";
-import { makeInputs, mountWith } from "../mounts.ts";
 import { executableOf, MC, RCLONE } from "../programs.ts";
 import { BUCKET, PREFIX, WEBHOOK_RULE, webhookVariables } from "../s3-client.ts";
 import { type Section, say } from "../section.ts";
@@ -15,8 +16,6 @@ import { waitUntil } from "../store.ts";
 import { MINIO } from "../stores/minio.ts";
 import { makeCertificate } from "../stores/three-machines.ts";
 import { compareWork, type Trial } from "../trial.ts";
-import { keyHeaders } from "./customer-keys.ts";
-import { shell, variablesOf } from "./jobs.ts";
 
 const OBJECTS = `/${BUCKET}/${PREFIX}`;
 const VERSIONING = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>";
@@ -61,6 +60,12 @@ export const encrypted: Section<"rounds"> = {
     return [await compareWork(scratch, settings, [work], { variables })];
   },
 };
+
+function keyHeaders(): Record<string, string> {
+  const key = randomBytes(32);
+  const md5 = createHash("md5").update(key).digest("base64");
+  return { [CUSTOMER_ALGORITHM]: "AES256", [CUSTOMER_KEY]: key.toString("base64"), [`${CUSTOMER_KEY}-md5`]: md5 };
+}
 
 export const tls: Section<"rounds"> = {
   ...COMMON,
@@ -195,10 +200,10 @@ export const clients: Section<"rounds"> = {
   async measure(scratch, settings) {
     const inputs = join(scratch.data, "inputs");
     const largeBytes = (settings.quick ? 16 : 128) * MIB;
-    await makeInputs(inputs, { files: settings.quick ? 300 : 3_000, largeBytes: 0 });
+    await makeRepository(inputs, settings.quick ? 30 : 300);
     const [mc, rclone] = [await executableOf(MC, say), await executableOf(RCLONE, say)];
     const work = async ({ isQdfs, setup, client, variables, pids, row }: Trial): Promise<void> => {
-      const env = { ...variablesOf(setup.logDir, client.address, 0), ...variables, IN: inputs, OUT: setup.dataDir };
+      const env = { ...variablesOf(setup.logDir, client.address), ...variables, IN: inputs, OUT: setup.dataDir };
       const run = (script: string) => shell(script, { ...env, PROGRAM: isQdfs ? setup.executable : mc });
       const size = formatRoundSize(largeBytes);
       await client.putInParts("large/file", valuesOf(largeBytes).next(), 64 * MIB);
@@ -210,7 +215,7 @@ export const clients: Section<"rounds"> = {
         isQdfs ? ["mount", `/${BUCKET}`, point, "--cache", "cache"] : ["mount", `store:${BUCKET}`, point, ...rcloneFlags];
       const { point, pid } = await mountWith(isQdfs ? setup : { ...setup, executable: rclone }, argsOf, env);
       pids.push(pid);
-      await run(`git clone -q "file://$IN/tree/0" "$OUT/point/clone"`);
+      await run(`git clone -q "file://$IN" "$OUT/point/clone"`);
       await row("`git status` on a mount", 1, 1, () => run(`git -C "$OUT/point/clone" status`));
 
       const etag = async () => (await client.send("HEAD", `${OBJECTS}large/file`)).headers.etag;

@@ -3,7 +3,6 @@ import { KIB, MIB } from "../../../core/limits.ts";
 import type { Block } from "../../markdown.ts";
 import { type DiskKind, HARD_DISK, SLOWED_HARD_DISK } from "../disks/model.ts";
 import { Figures, inTurns } from "../figures.ts";
-import { scheduleOf } from "../headlines.ts";
 import { keyOf, type Objects, putObjects } from "../load.ts";
 import { processorMs, withDescendants } from "../machine.ts";
 import type { Scratch } from "../scratch.ts";
@@ -40,13 +39,14 @@ export const recopy: Section<"rounds" | "mib"> = {
   summary: "the rebuild of a lost hard disk from copies beside MinIO, which needs root",
   defaults: { rounds: 3, mib: 512 },
   programs: [MINIO],
-  async measure(scratch, { rounds, mib, quick }) {
-    const schedule = scheduleOf("recopy", { rounds, seconds: 0, quick });
-    const rowOf = (title: string): Row => ({ title, rounds: schedule(title).rounds });
+  async measure(scratch, { rounds, mib }) {
     const large = { code: undefined, disk: HARD_DISK, lostBytes: mib * MIB, objectBytes: LARGE_BYTES };
     const small = { ...large, objectBytes: SMALL_BYTES };
     const rebuilds = new Rebuilds(scratch);
-    await rebuilds.measure(large, [rowOf("rebuild, MiB/s"), { ...rowOf("rebuild beside one reader, MiB/s"), hasReader: true }]);
+    await rebuilds.measure(large, [
+      { title: "rebuild, MiB/s", rounds },
+      { title: "rebuild beside one reader, MiB/s", rounds, hasReader: true },
+    ]);
     // This row is slow, and is there for its count of flushes.
     await rebuilds.measure(small, [{ title: "one rebuild of 200 KiB objects, MiB/s", rounds: 1 }]);
     return [rebuilds.table()];

@@ -5,28 +5,18 @@ import { Daemon, freeAddress } from "../daemon.ts";
 import { ACCESS, openS3, type S3Client } from "../s3-client.ts";
 import { type Cluster, eventually, type Setup, type Store } from "../store.ts";
 
-const COMMON = {
+export const garage: Store<S3Client> = {
+  name: "Garage",
   servers: "3 servers",
   copies: "3",
   program: { name: "garage", condaPackage: "garage", versionArgs: ["--version"], versionPattern: /\bv(\d+\.\d+\.\d+)/ },
-} as const;
-
-export const garage: Store<S3Client> = {
-  ...COMMON,
-  name: "Garage",
-  start: (setup) => start(setup, false),
+  start,
 };
 
-export const garageWithFsync: Store = {
-  ...COMMON,
-  name: "Garage with fsync",
-  start: (setup) => start(setup, true),
-};
-
-async function start(setup: Setup, fsync: boolean): Promise<Cluster<S3Client>> {
-  const launch = (name: string) => startServer(setup, name, fsync);
+async function start(setup: Setup): Promise<Cluster<S3Client>> {
+  const launch = (name: string) => startServer(setup, name);
   const servers = await Promise.all([launch("server-1"), launch("server-2"), launch("server-3")]);
-  const [first, , last] = servers;
+  const [first] = servers;
   for (const server of servers) {
     const address = await eventually(() => server.run("node", "id", "--quiet"));
     await eventually(() => first.run("node", "connect", address));
@@ -40,17 +30,14 @@ async function start(setup: Setup, fsync: boolean): Promise<Cluster<S3Client>> {
     client,
     otherAddresses: servers.slice(1).map(({ s3 }) => s3),
     pids: () => servers.map(({ daemon }) => daemon.pid),
-    victim: async () => ({ node: last.daemon, client }),
   };
 }
 
-async function startServer(setup: Setup, name: string, fsync: boolean) {
+async function startServer(setup: Setup, name: string) {
   const [rpc, s3] = [await freeAddress(), await freeAddress()];
   const settings = {
     metadata_dir: join(setup.dataDir, name, "meta"),
     data_dir: join(setup.dataDir, name, "data"),
-    metadata_fsync: fsync,
-    data_fsync: fsync,
     replication_factor: 3,
     rpc_bind_addr: rpc,
     rpc_public_addr: rpc,

@@ -4,18 +4,12 @@ import { LocalCluster } from "../../local-cluster.ts";
 import { Daemon, freeAddress } from "../daemon.ts";
 import { withDescendants } from "../machine.ts";
 import { ACCESS, openS3, ROOT_KEY, type S3Client, tlsFlags } from "../s3-client.ts";
-import type { Cluster, RestartableStore, ServerOptions, Setup, StorageNode, Store } from "../store.ts";
-
-export const qdfsThroughS3: Store<S3Client> = {
-  name: "qdfs",
-  servers: "3 DataNodes, a SuperNode, a gateway",
-  copies: "3",
-  start: async (setup) => await withGateway(setup, await startServers(setup)),
-};
+import type { Cluster, RestartableStore, ServerOptions, Setup, Store } from "../store.ts";
 
 export const qdfsWithThreeGateways: Store<S3Client> = {
-  ...qdfsThroughS3,
+  name: "qdfs",
   servers: "3 DataNodes, a SuperNode, 3 gateways",
+  copies: "3",
   async start(setup) {
     const servers = await startServers(setup);
     const first = await withGateway(setup, servers);
@@ -27,19 +21,13 @@ export const qdfsWithThreeGateways: Store<S3Client> = {
 
 async function withGateway(setup: Setup, servers: LocalCluster): Promise<Cluster<S3Client>> {
   const { client, pid } = await startGateway(setup, servers);
-  const last = servers.node(2);
-  const node: StorageNode = {
-    signal: (signal) => last.signal(signal),
-    restart: async () => void (await last.start()),
-  };
   return {
     client,
     pids: () => [...[servers.supernode, ...servers.nodes].flatMap((server) => server.pid ?? []), pid],
-    victim: async () => ({ node, client }),
   };
 }
 
-export async function startGateway(setup: Setup, servers: LocalCluster): Promise<{ client: S3Client; pid: number }> {
+async function startGateway(setup: Setup, servers: LocalCluster): Promise<{ client: S3Client; pid: number }> {
   const port = await freePort();
   const keys = { QDFS_S3_ACCESS_KEY: ACCESS.accessKey, QDFS_S3_SECRET_KEY: ACCESS.secretKey };
   const gateway = new Daemon(setup, "gateway", ["s3", "--port", String(port)], { ...servers.env, ...keys });
@@ -63,10 +51,9 @@ export async function startOneServer(
   };
 }
 
-export async function startServers({ executable, dataDir, cleanup }: Setup, nodes = 3): Promise<LocalCluster> {
-  const dataDirs = Array.from({ length: nodes }, (_, index) => join(dataDir, `dn${index + 1}`));
-  // Without --expect, later nodes start a rebalancing, whose old copies would count as used space.
-  const superFlags = ["--expect", String(nodes)];
-  const options = { binary: executable, superDataDir: join(dataDir, "super"), nodes, dataDirs, superFlags };
-  return cleanup.use(await LocalCluster.start(nodes === 1 ? { ...options, quorum: "n=1,w=1,r=1" } : options));
+async function startServers({ executable, dataDir, cleanup }: Setup): Promise<LocalCluster> {
+  const dataDirs = ["dn1", "dn2", "dn3"].map((name) => join(dataDir, name));
+  const options = { binary: executable, superDataDir: join(dataDir, "super"), nodes: dataDirs.length, dataDirs };
+  // Without --expect, later nodes start a rebalancing.
+  return cleanup.use(await LocalCluster.start({ ...options, superFlags: ["--expect", String(dataDirs.length)] }));
 }

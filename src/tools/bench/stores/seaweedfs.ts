@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { freePort } from "../../free-port.ts";
 import { Daemon } from "../daemon.ts";
 import { ACCESS, openS3, type S3Client } from "../s3-client.ts";
-import { type Cluster, eventually, type Program, type Setup, type Store } from "../store.ts";
+import type { Cluster, Program, Setup, Store } from "../store.ts";
 
 /** Two more copies, on other servers. A put needs all three, so it takes a fourth volume server to go on without one. */
 const REPLICATION = "002";
@@ -11,7 +11,7 @@ const REPLICATION = "002";
 const GRPC_PORT_OFFSET = 10_000;
 const IDENTITY = { name: "bench", credentials: [ACCESS], actions: ["Admin", "Read", "Write", "List"] };
 
-export const WEED: Program = {
+const WEED: Program = {
   name: "weed",
   condaPackage: "seaweedfs",
   versionArgs: ["version"],
@@ -41,18 +41,6 @@ async function startVolumes(setup: Setup, count: number, replication: string) {
   return { master, volumes: await Promise.all([volume(1), ...others]) };
 }
 
-/** For its mount: one volume server, so one copy. Returns the filer's address once it stores files. */
-export async function startFiler(setup: Setup): Promise<string> {
-  const { master } = await startVolumes(setup, 1, "000");
-  const flags = [`-master=${master.address}`, "-defaultStoreDir=.", "-localSocket=filer.sock"];
-  const { address } = await launch(setup, "filer", "filer", ...flags);
-  await eventually(async () => {
-    const { ok, status } = await fetch(`http://${address}/ready`, { method: "PUT", body: "ready" });
-    if (!ok) throw new Error(`the filer answers ${status}`);
-  });
-  return address;
-}
-
 async function start(setup: Setup): Promise<Cluster<S3Client>> {
   const { master, volumes } = await startVolumes(setup, 4, REPLICATION);
   const config = join(setup.logDir, "s3.json");
@@ -65,6 +53,5 @@ async function start(setup: Setup): Promise<Cluster<S3Client>> {
   return {
     client,
     pids: () => [master.daemon, ...volumes, filer.daemon].map(({ pid }) => pid),
-    victim: async () => ({ node: volumes[0], client }),
   };
 }
