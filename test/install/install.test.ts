@@ -443,7 +443,7 @@ describe.if(LONG)("installation", () => {
       expect(await network.run("curl -sS -i --noproxy '*' --compressed http://10.0.0.1:9001")).toContain("text/html");
     });
 
-    const page = "docs/start/development.md";
+    const page = "docs/start/install.md";
     /** Writes the page's examples into files: the compose file, and then the workflow. */
     const examples = () =>
       [...readFileSync(join(ROOT, page), "utf8").matchAll(/^```yaml\n(.*?)^```$/gms)].map(([, text]) => {

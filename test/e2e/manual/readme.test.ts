@@ -1,11 +1,10 @@
-/** Types README.md and the page of experiments into one shell, with their default ports and their background jobs. */
+/** Types README.md and the experiments of the quick start into one shell, with their default ports and their background jobs. */
 import { expect, test } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { ROOT } from "../../../src/tools/repository.ts";
 import { withAdminPath } from "../../../src/verify/chaos/processes/own-namespaces.ts";
-import { installClients } from "../../frontends/s3/clients/install.ts";
 import { block } from "../../install/shell.ts";
 import { builtBinary, scratch } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
@@ -13,7 +12,7 @@ import { expectTranscript } from "../../support/transcript.ts";
 import { canRun, IN_NAMESPACES } from "../own-network.ts";
 
 const README = "README.md";
-const EXPERIMENTS = "docs/start/experiments.md";
+const EXPERIMENTS = "docs/start/tour.md";
 
 const textOf = (page: string): string => readFileSync(join(ROOT, page), "utf8");
 const blocksOf = (page: string): string[] => [...textOf(page).matchAll(/^```sh (\S+)$/gm)].map(([, name]) => name);
@@ -27,7 +26,7 @@ async function typed(script: string): Promise<Record<string, string>> {
   const env = { PATH: process.env.PATH, HOME: home.path, TMPDIR: home.path, ROOT, DIST: dirname(builtBinary()) };
   await using shell = Bun.spawn([...IN_NAMESPACES, "bash", "-ec", recorded("shell", `ip link set lo up\n${script}`)], {
     cwd: home.path,
-    env: withAdminPath({ ...env, AWS_EC2_METADATA_DISABLED: "true" }),
+    env: withAdminPath(env),
   });
   endWithThisProcess(shell);
   const exit = await shell.exited;
@@ -38,18 +37,9 @@ async function typed(script: string): Promise<Record<string, string>> {
 }
 
 /** Enters a new clone, which is built already. test/install/npm.test.ts runs the real `npm start`. */
-const enterClone = (name: string): string => `mkdir ~/${name}; cd ~/${name}; ln -s "$DIST" dist; cp "$ROOT/README.md" .`;
+const enterClone = (name: string): string => `mkdir ~/${name}; cd ~/${name}; ln -s "$DIST" dist`;
 
-/** A block of the README, with the S3 key that the first `npm start` has saved, because it has no terminal here. */
-function readme(name: string): string {
-  return block(README, name)
-    .replace(/^npm start\n/, "dist/qdfs up")
-    .replace(
-      /AWS_ACCESS_KEY_ID=KEY \S+/,
-      () =>
-        "$(sed 's/QDFS_S3_ACCESS_KEY/AWS_ACCESS_KEY_ID/; s/QDFS_S3_SECRET_KEY/AWS_SECRET_ACCESS_KEY/' ~/first/qdfs-data/generated_secrets)",
-    );
-}
+const readme = (name: string): string => block(README, name).replace(/^npm start\n/, "dist/qdfs up");
 
 /** Waits until the server that was started last has printed the words. Fails if it ends. */
 const awaitLine = (name: string, words: string): string =>
@@ -69,9 +59,8 @@ function carelessReader(name: string, blocks: readonly string[]): string {
 }
 
 test.if(canRun && LONG)("README.md works from top to bottom, and typing it again elsewhere harms no file", async () => {
-  if (Bun.which("aws") === null) await installClients();
   // start.test.ts types the last two blocks: the first as a part of its guide, and the second on three machines.
-  expect(blocksOf(README)).toEqual(["start", "example", "failure", "stop", "more", "install", "server", "machines"]);
+  expect(blocksOf(README)).toEqual(["start", "example", "failure", "stop", "install", "server", "machines"]);
   expect(block(README, "server")).toBe(block("docs/start/one-machine.md", "server"));
   const type = (name: string): string => recorded(name, readme(name));
   const store = `qdfs put -r "$ROOT/docs" /kept`;
@@ -88,11 +77,9 @@ test.if(canRun && LONG)("README.md works from top to bottom, and typing it again
     ${verify}
     ${type("stop")}
     ${npmStart("restart")}
-    ${type("more")}
-    cmp README.md from-s3.md
     ${type("install")}
     ${store}
-    ${carelessReader("beside-store", ["start", "example", "failure", "more", "install"])}
+    ${carelessReader("beside-store", ["start", "example", "failure", "install"])}
     rm -r ~/tmp.* ~/beside-store
     ${verify}
     ${recorded("nodes", "~/.local/bin/qdfs nodes --json")}
@@ -110,13 +97,14 @@ test.if(canRun && LONG)("README.md works from top to bottom, and typing it again
 });
 
 test.if(canRun && LONG)("the experiments print what their page shows", async () => {
-  const names = blocksOf(EXPERIMENTS);
+  const blocks = blocksOf(EXPERIMENTS);
+  const names = blocks.slice(blocks.indexOf("servers")); // start.test.ts types the earlier ones
   const said = await typed(`PATH=$DIST:$PATH\n${names.map((name) => recorded(name, block(EXPERIMENTS, name))).join("\n")}\nwait`);
   for (const name of names) expectTranscript(textOf(EXPERIMENTS), name, said[name]);
   // A transcript only tells zero from other counts, so these check the numbers that the page's text depends on.
   expect(said.slow.match(/^(put|get) errors +0 +0 /gm), said.slow).toHaveLength(2);
   expect(said["no-writes"]).toMatch(/write needs 3 of 3.*exit code 5.*new\.txt@1/s);
-  for (const name of ["balanced-grpc", "failure", "growth"])
-    expect(said[name].match(/^(put|get) +[1-9].* 0$/gm), `puts and gets without errors in ${said[name]}`).toHaveLength(2);
+  for (const [name, rows] of Object.entries({ mixes: 6, variants: 4, failure: 2, growth: 2 }))
+    expect(said[name].match(/^(put|get) +[1-9].* 0$/gm), `puts and gets without errors in ${said[name]}`).toHaveLength(rows);
   expect(said.growth).toMatch(/^dn-4 +0 +0 +[1-9]/m);
 });

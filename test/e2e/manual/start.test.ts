@@ -20,7 +20,7 @@ test("the quick start works for a newcomer, line by line", async () => {
   const pid = guide.ready("").find(({ id }) => id === "dn-3")?.pid;
   const killed = await guide.type("kill", { PID: String(pid) });
   for (const shown of ["still here", "exit code 11"]) expect(killed).toContain(shown);
-  expect(guide.left).toEqual(["s3"]);
+  expect(guide.left.slice(0, 2)).toEqual(["s3", "servers"]); // readme.test.ts types the experiments, from `servers` on
 });
 
 test.if(LONG)("the S3 client of the quick start stores a file", async () => {
@@ -133,5 +133,5 @@ test.if(WITH_MACHINES)("README.md and docs/start/cluster.md start clusters on se
   await node1.stop();
   await type("three", three);
   expect(await node3.ok(["cat", "/a"])).toBe("hello");
-  expect([...blocks.keys()]).toEqual(["start", "example", "failure", "stop", "more", "install"]);
+  expect([...blocks.keys()]).toEqual(["start", "example", "failure", "stop", "install"]);
 });
