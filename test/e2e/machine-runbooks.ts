@@ -11,7 +11,7 @@ const PAGE = readFileSync(new URL("../../docs/operations/runbooks.md", import.me
 /** Types a block of the runbooks on a machine, compares its output with the page, and returns it. */
 export async function type(machine, name, words = {}) {
   const typed = Object.entries(words).reduce(
-    (text, [from, to]) => text.replace(from, to),
+    (text, [from, to]) => text.replaceAll(from, to),
     block("docs/operations/runbooks.md", name),
   );
   const { exit, stdout, stderr } = await machine.exec(["sh", "-ec", typed.replaceAll(/^qdfs/gm, builtBinary())]);

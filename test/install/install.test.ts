@@ -338,7 +338,7 @@ describe.if(LONG)("installation", () => {
       // The dead DataNode is found by its state, because it loses its address when its successor joins there.
       const removeDead = async () => {
         const [, name = ""] = /^(dn-\d+) +down /m.exec(await third.run("qdfs nodes")) ?? [];
-        await third.run(runbook("dead").replaceAll("dn-2", name));
+        await third.run(runbook("dead").replaceAll("node2:/mnt/disk2", name));
       };
       await eventually(() => third.run("qdfs remove sn-1"));
       await using fourth = await boot(network, 4, await freshRoot());

@@ -35,7 +35,10 @@ test.if(WITH_MACHINES)("a disk and then a machine are replaced while a client wr
   await untilSuggested(node1, `qdfs replace ${name}`);
   expect(await node1.ok(["replace", name, "--dry-run"])).toContain(`to be replaced: ${name} (node3:/`);
   expect(readdirSync(join(node3.disks, "data1"))).not.toContain("dn1");
-  expect(await type(node1, "replace-disk", { "dn-3": name })).toBe(`${name} was replaced by dn-7; every file has 3 copies\n`);
+  const disk = `node3:${network.mount}/data1`;
+  expect(await type(node1, "replace-disk", { "node1:/mnt/disk2": disk })).toBe(
+    `${name} was replaced by dn-7; every file has 3 copies\n`,
+  );
   expect(node3.pids()).toContainValues(others.map(({ pid }) => pid));
   expect((await node1.rows(["status"]))[0]).toMatchObject({ state: "ok", rebalance: null });
   await objects.compare(node3);
@@ -120,7 +123,7 @@ test.if(WITH_MACHINES)("on one machine, the disk with the only SuperNode is repl
   ]);
   const { name, others } = failDisk(node1, readies[0], "data1");
   await untilSuggested(node1, `qdfs replace ${name}`);
-  expect(await type(node1, "replace-disk", { "dn-3": name })).toEndWith("every file has 3 copies\n");
+  expect(await type(node1, "replace-disk", { "node1:/mnt/disk2": name })).toEndWith("every file has 3 copies\n");
   expect(node1.pids()).toContainValues(others.map(({ pid }) => pid));
   expect(readdirSync(join(node1.disks, "data1/super"))).toContain("map.db");
   await objects.putSome(node1);

@@ -143,7 +143,7 @@ test.if(WITH_MACHINES)("a server leaves a disk that another program has filled t
   await server.restart(FOR_ROOM);
   for (const step of ["room", "leave-full-disk"]) {
     await takeAllSpace();
-    await type(server.machine, step);
+    await type(server.machine, step, { " /data1": ` ${network.mount}/data1` });
   }
   await server.expectRoom(FOR_ROOM.replace(" /data1", ""));
 });

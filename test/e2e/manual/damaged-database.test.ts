@@ -1,4 +1,4 @@
-/** Follows docs/operations/damaged-database.md on real servers whose node.db has been overwritten in places. */
+/** Follows "A damaged database" in docs/operations/runbooks.md on real servers whose node.db has been overwritten in places. */
 import { expect, test } from "bun:test";
 import { closeSync, mkdirSync, openSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -13,7 +13,7 @@ import { launch } from "../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { expectTranscript } from "../../support/transcript.ts";
 
-const PAGE = "docs/operations/damaged-database.md";
+const PAGE = "docs/operations/runbooks.md";
 const temporary = temporaryDirs();
 
 /** A stopped store with a backup, which lacks only draft.txt. An earlier release can be the `founder` of a single disk. */
@@ -39,9 +39,10 @@ async function savedStore(disks: number) {
       await server.ready;
       return server;
     },
-    async type(name: string, { succeeds = true, node = "dn-2" } = {}): Promise<void> {
+    async type(name: string, { succeeds = true } = {}): Promise<void> {
       let said = "";
-      for (const line of block(PAGE, name).trim().split("\n")) said += await run(line.replace("dn-2", node), succeeds);
+      for (const line of block(PAGE, name).trim().split("\n"))
+        said += await run(line.replace("node1:/mnt/disk2", join(home, "d2")), succeeds);
       expectTranscript(readFileSync(join(import.meta.dir, "../../..", PAGE), "utf8"), name, said);
     },
     damageHeads(disk: string, paths: readonly string[]): void {
@@ -92,7 +93,7 @@ test.if(LONG)("the only disk is salvaged, and its files, settings and users retu
   store.damageHeads("d1", ["/photos/cat.jpg", "bucket /photos", "users"]);
   for (const name of ["dry-run", "salvage"]) await store.type(name);
   await using _ = await store.start();
-  for (const name of ["restore", "confirm", "check"]) await store.type(name);
+  for (const name of ["restore-salvaged", "confirm", "check"]) await store.type(name);
   await store.expectRestored();
   await store.run("qdfs cat /photos/draft.txt | cmp - new");
 });
@@ -100,16 +101,14 @@ test.if(LONG)("the only disk is salvaged, and its files, settings and users retu
 test.if(LONG)("with replicas, the scrub repairs a record, and a replaced disk loses nothing", async () => {
   const store = await savedStore(3);
   store.damageHeads("d2", ["/photos/cat.jpg"]);
-  let node: string;
   {
     await using _ = await store.start();
     await store.run("qdfs scrub --until-done");
-    node = `dn-${JSON.parse(readFileSync(join(dirname(store.databaseOn("d2")), "identity.json"), "utf8")).node}`;
   }
   renameSync(join(store.home, "d2"), join(store.home, "old-disk"));
   mkdirSync(join(store.home, "d2"));
   await using _ = await store.start();
-  await store.type("replace", { node });
+  await store.type("replace-disk");
   await store.type("check");
   await store.expectRestored();
 });

@@ -44,7 +44,7 @@ test.if(LONG)("a backup keeps monthly generations, leaves buckets out, and gets 
   const listed = await run(["backup", "--list", to]);
   expect(listed).toContain(`complete, monthly; ${leftOut}`);
   expect(listed).toContain("monthly generations are kept for 12 months");
-  expect(await follow("unexclude")).toContain("3 files");
+  expect(await run(["backup", "--to", to, "--unexclude", "cache"])).toContain("3 files");
   expect(await follow("exclude")).toContain("2 files");
 
   expect(await follow("new-key")).toContain("no damage found");

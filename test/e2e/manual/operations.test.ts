@@ -36,7 +36,7 @@ test.if(LONG)("the pages on operations work for an operator, from the first serv
   for (const name of ["weights", "grow", "drain"]) await manual.type(name);
   await manual.kill("/disk4/qdfs");
   await manual.run('until qdfs nodes | grep -q "dn-4  down"; do sleep 1; done');
-  await manual.type("dead", { "dn-2": "dn-4" });
+  await manual.type("dead", { "node2:/mnt/disk2": "dn-4" });
   for (const name of ["quorum", "kept", "purge", "scrub", "backup"]) await manual.type(name);
   await manual.type("remove");
   await manual.run('qdfs status | grep "3 SuperNodes"');
@@ -50,30 +50,33 @@ test.if(LONG)("the pages on operations work for an operator, from the first serv
   expect(await manual.run("qdfs ls /reports")).toContain("q3.pdf");
   // test/install/install.test.ts runs these with the Debian package, and replacement.test.ts on machines in namespaces.
   const runbooks = [
+    "diagnose", // the next test
     "may-reboot", // reboots.test.ts
     ...["larger-disk", "room-start", "room", "leave-full-disk"], // machines-full.test.ts
     "replace-disk",
     "replace-machine",
+    "retire",
     "lost-supernodes",
     "lost-majority",
-    "retire",
     "renumber",
+    // damaged-database.test.ts
+    ...["find", "failing-disk", "restore-record", "give-up", "dry-run", "salvage", "restore-salvaged", "confirm", "check"],
     "new-disk",
     "alone",
+    "erase", // security.test.ts
   ];
   // backup-guide.test.ts and monthly-backups.test.ts run these, and test/install/install.test.ts the one for the package.
   const backups = [
     "first-backup",
     "next-backup",
+    "exclude",
+    "scheduled",
+    "packaged-backup",
+    "check-backup",
     "new-server",
     "restore-all",
     "take-over",
     "restore-part",
-    "scheduled",
-    "packaged-backup",
-    "exclude",
-    "unexclude",
-    "check-backup",
     "monthly",
     "new-key",
   ];
@@ -85,7 +88,7 @@ test.if(LONG)("the manual shows a healthy cluster, an undone deletion, and a Dat
   await using manual = await TypedDocument.open(
     "docs/operations/monitoring.md",
     "docs/guides/data-protection.md",
-    "docs/operations/troubleshooting.md",
+    "docs/operations/runbooks.md",
   );
   await manual.serve("qdfs up --temp --no-s3");
   await manual.run("for name in cat dog; do echo $name | qdfs put - /photos/$name.jpg; done");
@@ -97,9 +100,9 @@ test.if(LONG)("the manual shows a healthy cluster, an undone deletion, and a Dat
   expect(await manual.run("qdfs cat /photos/cat.jpg /photos/dog.jpg")).toContain("cat\ndog\n");
   process.kill(manual.ready("").at(-1).pid, "SIGKILL");
   await until(async () => (await manual.run("qdfs status")).includes(": down, no heartbeat"), "the DataNode is down");
-  await manual.type("degraded");
+  expect(await manual.run("qdfs status")).toMatch(/^All files can be read and written, but dn-3 .* does not answer/);
   expect(await manual.type("diagnose", { "qdfs doctor": "qdfs doctor || echo exit code $?" })).toContain("exit code 11");
-  expect(manual.left).toEqual([]);
+  expect(manual.left[0]).toBe("may-reboot"); // the test above accounts for the other runbooks
 });
 
 test.if(LONG)("docs/operations/second-site.md keeps a copy, fails over to it, and restores a lost cluster", async () => {

@@ -62,8 +62,8 @@ test.if(LONG)("docs/operations/encryption.md converts a store that has data", as
   expect(await guide.run("! grep -r recognisable /disk1 && qdfs cat /small")).toContain("recognisable");
 });
 
-test.if(LONG)("docs/operations/erase.md leaves nothing of an object's content on the disk", async () => {
-  await using guide = await TypedDocument.open("docs/operations/erase.md");
+test.if(LONG)("erasing as in docs/operations/space.md leaves nothing of an object's content on the disk", async () => {
+  await using guide = await TypedDocument.open("docs/operations/space.md");
   await guide.serve("qdfs server /disk1 --port 7000 --address 127.0.0.1:0 --bucket people");
   await guide.write("large", "recognisable\n".repeat(100_000));
   await guide.run(
@@ -71,7 +71,6 @@ test.if(LONG)("docs/operations/erase.md leaves nothing of an object's content on
   );
   await guide.type("erase");
   await guide.run("grep -rq kept /disk1 && ! grep -r recognisable /disk1");
-  expect(guide.left).toEqual([]);
 });
 
 test.if(LONG)("docs/operations/encryption.md works with the tools that people have", async () => {
