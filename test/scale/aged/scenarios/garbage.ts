@@ -101,12 +101,15 @@ const noTrash: Scenario = {
 
 const purge: Scenario = {
   rows: ["purge"],
+  includes: ["wipe"],
   async run(trial) {
     const { client, disk } = await trial.start();
     const { all, current } = trial.census;
     await trial.measure("purge", async () => {
+      trial.workers.turnOn("wipe");
       const { absent, causes } = await client.purge("/", { trash: true, versions: true });
       deepEqual([absent, causes, disk.store.usage().files], [[], [], current]);
+      ok(trial.workers.done("wipe") > 0, "the database was not wiped");
       return await trial.freed(disk, all - current);
     });
     await trial.readSample(client);
