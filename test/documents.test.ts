@@ -97,7 +97,7 @@ test("the index links to every page", () => {
 });
 
 test("the table of alarms has every kind", () => {
-  const rows = read("docs/operations/monitoring.md")
+  const rows = read("docs/reference/monitoring.md")
     .match(/^\| `.*? \|/gm)
     ?.join("");
   expect(Object.keys(ALARM_KINDS).filter((kind) => !rows?.includes(`\`${kind}\``))).toEqual([]);

@@ -26,7 +26,7 @@ export function installFromConda(name: string, version: string): string {
 }
 
 /** The code block with this mark, such as `yaml routes`, on a page of the manual. */
-export function manualBlock(mark: string, page = "docs/operations/reverse-proxy.md"): string {
+export function manualBlock(mark: string, page = "docs/operations/gateways.md"): string {
   const [, rest] = readFileSync(join(ROOT, page), "utf8").split(`\`\`\`${mark}\n`);
   if (rest === undefined) throw new Error(`the page has no block that is marked ${mark}`);
   return rest.slice(0, rest.indexOf("```"));

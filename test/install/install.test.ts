@@ -39,7 +39,7 @@ import { commitSources, expectCommandWorks, KEY, User } from "./user.ts";
 
 const guide = (name: string) => block("docs/start/install.md", name);
 const reference = (name: string) => block("docs/start/install.md", name);
-const cluster = (name: string) => block("docs/operations/separate-servers.md", name);
+const cluster = (name: string) => block("docs/operations/gateways.md", name);
 const runbook = (name: string) => block("docs/operations/runbooks.md", name);
 const KEY_VARIABLES = { MINIO_ROOT_USER: KEY.accessKey, MINIO_ROOT_PASSWORD: KEY.secretKey };
 
@@ -322,7 +322,7 @@ describe.if(LONG)("installation", () => {
       for (const server of [second, third]) await server.run(joining);
       await onEach(cluster("datanode").replace("JOIN_TOKEN", variable(secrets, "QDFS_JOIN_TOKEN")));
       const made = await third.run(cluster("login").replace("ADMIN_TOKEN", variable(secrets, "QDFS_ADMIN_TOKEN")));
-      await onEach(cluster("gateway").replace("GATEWAY_TOKEN", /^qdfs1-\S+/m.exec(made)[0]));
+      await onEach(cluster("packaged-gateway").replace("GATEWAY_TOKEN", /^qdfs1-\S+/m.exec(made)[0]));
       const key = { accessKey: variable(made, "AWS_ACCESS_KEY_ID"), secretKey: variable(made, "AWS_SECRET_ACCESS_KEY") };
       const bucketAt = (host: number) => ({ url: `http://10.0.0.${host}:9000/photos`, ...key });
       for (const host of [1, 2, 3]) await eventually(() => network.run(putObjects(bucketAt(host))));
@@ -346,7 +346,7 @@ describe.if(LONG)("installation", () => {
       await fourth.run(joining.replace("10.0.0.1", "10.0.0.2"));
       const joinToken = await third.run("qdfs token create --node | grep -o 'qdfs1-[^ ]*'");
       await fourth.run(cluster("datanode").replace("JOIN_TOKEN", joinToken.trim()));
-      await fourth.run(cluster("gateway").replace("GATEWAY_TOKEN", (await third.run("cat /etc/qdfs/gateway-token")).trim()));
+      await fourth.run(cluster("packaged-gateway").replace("GATEWAY_TOKEN", (await third.run("cat /etc/qdfs/gateway-token")).trim()));
       await eventually(removeDead);
       await eventually(() => third.run("qdfs doctor"));
       await eventually(() => network.run(getObjects(bucketAt(4))));

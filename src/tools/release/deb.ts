@@ -64,7 +64,7 @@ export async function buildDeb(executable: string, architecture: string, outfile
   for (const file of [...new Bun.Glob("**/*").scanSync(join(ROOT, "docs"))].sort())
     install(`usr/share/doc/qdfs/${file}`, readFileSync(join(ROOT, "docs", file)));
   // A comment in qdfs.toml names this path.
-  symlinkSync("operations/separate-servers.md", join(tree, "usr/share/doc/qdfs/install.md"));
+  symlinkSync("operations/gateways.md", join(tree, "usr/share/doc/qdfs/install.md"));
   install("usr/share/man/man1/qdfs.1.gz", Buffer.from(Bun.gzipSync(await manPage(), { level: 9 })));
   install("usr/share/qdfs/server.toml", read("deploy/debian/server.toml"));
   for (const file of CONFIGURATIONS) write(`etc/qdfs/${file}`, read(`deploy/debian/${file}`));

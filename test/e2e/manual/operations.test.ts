@@ -7,9 +7,9 @@ import { S3Gateway } from "../../support/s3-gateway.ts";
 import { TypedDocument } from "../typed.ts";
 
 test.if(LONG)(
-  "docs/operations/separate-servers.md makes a secure cluster of three machines, which goes on without the first",
+  "docs/operations/gateways.md makes a secure cluster of three machines, which goes on without the first",
   async () => {
-    await using guide = await TypedDocument.open("docs/operations/separate-servers.md");
+    await using guide = await TypedDocument.open("docs/operations/gateways.md");
     for (const name of ["first", "others", "datanodes", "clients"]) await guide.type(name);
     await guide.run("echo hello | qdfs put - /a --wait 1m");
     // If the first three DataNodes have placed the partitions, two copies are in the first rack until they have moved.
@@ -21,7 +21,7 @@ test.if(LONG)(
 
 test.if(LONG)("the pages on operations work for an operator, from the first server to the last recovery", async () => {
   await using manual = await TypedDocument.open(
-    "docs/operations/separate-servers.md",
+    "docs/operations/gateways.md",
     "docs/operations/scaling.md",
     "docs/operations/runbooks.md",
     "docs/operations/space.md",
@@ -81,7 +81,9 @@ test.if(LONG)("the pages on operations work for an operator, from the first serv
     "new-key",
   ];
   const left = manual.left.filter((name) => !name.startsWith("mirror")); // the next test runs those
-  expect(left).toEqual(["supernode", "join", "datanode", "login", "gateway", ...runbooks, ...backups]);
+  const gateways = ["gateway", "server"]; // guides.test.ts and reverse-proxy.test.ts run these
+  const packaged = ["supernode", "join", "datanode", "login", "packaged-gateway"];
+  expect(left).toEqual([...gateways, ...packaged, "set", ...runbooks, ...backups]);
 });
 
 test.if(LONG)("the manual shows a healthy cluster, an undone deletion, and a DataNode that is down", async () => {
@@ -102,7 +104,8 @@ test.if(LONG)("the manual shows a healthy cluster, an undone deletion, and a Dat
   await until(async () => (await manual.run("qdfs status")).includes(": down, no heartbeat"), "the DataNode is down");
   expect(await manual.run("qdfs status")).toMatch(/^All files can be read and written, but dn-3 .* does not answer/);
   expect(await manual.type("diagnose", { "qdfs doctor": "qdfs doctor || echo exit code $?" })).toContain("exit code 11");
-  expect(manual.left[0]).toBe("may-reboot"); // the test above accounts for the other runbooks
+  // Other tests run the blocks on traces and the audit log, and the test above accounts for the runbooks.
+  expect(manual.left.slice(0, manual.left.indexOf("verify") + 1)).toEqual(["traced", "put", "show", "verify"]);
 });
 
 test.if(LONG)("docs/operations/second-site.md keeps a copy, fails over to it, and restores a lost cluster", async () => {
@@ -147,20 +150,18 @@ test.if(LONG)("docs/operations/second-site.md keeps a copy, fails over to it, an
   expect((await copy.run("qdfs versions /photos/a.txt --json | wc -l")).trim()).toBe("3");
 });
 
-test.if(LONG)("docs/operations/erasure-coding.md changes the code of a cluster", async () => {
-  await using guide = await TypedDocument.open("docs/operations/erasure-coding.md");
+test.if(LONG)("docs/operations/scaling.md changes the code of a cluster", async () => {
+  await using guide = await TypedDocument.open("docs/operations/scaling.md");
   await guide.serve("qdfs up --temp --no-s3 --nodes 6 --storage 4+2");
   expect(await guide.run("head -c 2000000 /dev/urandom | qdfs put - /a; qdfs storage")).toContain("4+2: large files take 1.5");
   expect(await guide.type("set")).toMatch(/to +2\+2: large files take 2 times.*everything is stored as copies/s);
-  expect(guide.left).toEqual([]);
 });
 
-test.if(LONG)("docs/operations/tracing.md leads an operator to a trace", async () => {
+test.if(LONG)("docs/operations/monitoring.md leads an operator to a trace", async () => {
   using collector = new Collector();
   const own = { "http://127.0.0.1:4318": collector.url, "/data": "./data --port 7000 --address 127.0.0.1:0" };
-  await using guide = await TypedDocument.open("docs/operations/tracing.md");
+  await using guide = await TypedDocument.open("docs/operations/monitoring.md");
   for (const name of ["traced", "put"]) await guide.type(name, own);
   const services = () => new Set(collector.spans.map(({ service }) => service));
   await until(() => services().has("qdfs") && services().has("qdfs-datanode"), "the trace");
-  expect(guide.left).toEqual([]);
 });

@@ -11,7 +11,6 @@ test.if(LONG)("docs/operations/security.md works for an administrator", async ()
   await guide.run("qdfs login TOKEN && qdfs ls / --wait 1m");
   expect(await guide.type("tokens")).toMatch(/backup +editor +\/backup.*anna +reader +\/photos/s);
   expect(await guide.type("s3")).toContain("export AWS_ACCESS_KEY_ID=");
-  expect(guide.left).toEqual(["mixed", "keys", "secure"]);
 });
 
 test.if(LONG)("docs/operations/security.md makes a running cluster secure", async () => {
@@ -25,7 +24,6 @@ test.if(LONG)("docs/operations/security.md makes a running cluster secure", asyn
   expect(await guide.run("qdfs cat /a")).toContain("hello");
   const asBefore = "qdfs cat /a --supernode 10.0.0.1:7000 --wait 1m";
   expect(await guide.run(`${asBefore} || true`)).toContain("this cluster is secure. Log in");
-  expect(guide.left).toEqual(["tokens", "s3"]);
   // … and back
   await guide.run("qdfs security mixed");
   expect(await guide.run(asBefore)).toContain("hello");
@@ -35,8 +33,8 @@ test.if(LONG)("docs/operations/security.md makes a running cluster secure", asyn
   expect(await guide.run(asBefore)).toContain("hello");
 });
 
-test.if(LONG)("docs/operations/encryption.md works for an operator, and the disks show nothing of what was stored", async () => {
-  await using guide = await TypedDocument.open("docs/operations/encryption.md");
+test.if(LONG)("the pages on encryption work for an operator, and the disks show nothing of what was stored", async () => {
+  await using guide = await TypedDocument.open("docs/operations/security.md", "docs/internals/encryption.md");
   await guide.type("servers");
   const options = "--supernode TOKEN --encrypt --key-file /etc/qdfs.key";
   for (const disk of [2, 3]) await guide.serve(`qdfs datanode --host 10.0.0.${disk} --data /disk${disk}/qdfs ${options}`);
@@ -50,11 +48,13 @@ test.if(LONG)("docs/operations/encryption.md works for an operator, and the disk
   expect(await guide.run("qdfs get /recognisable copy --wait 1m && cmp text copy && echo same")).toContain("same");
   for (const directory of ["/disk1/qdfs", "/disk2/qdfs", "/disk3/qdfs", "/var/lib/qdfs/super-2"]) await guide.kill(directory);
   await guide.run("grep -q recognisable text && ! grep -r recognisable /disk1 /disk2 /disk3 /var /backups");
-  expect(guide.left).toEqual(["existing", "age", "rclone"]);
+  const typedHere = ["tokens", "s3", "mixed", "keys", "secure", "existing"];
+  const customerKeys = ["key", "aws", "mc", "rclone-key", "change"]; // customer-keys.test.ts runs these
+  expect(guide.left).toEqual([...typedHere, ...customerKeys, "age", "rclone"]);
 });
 
-test.if(LONG)("docs/operations/encryption.md converts a store that has data", async () => {
-  await using guide = await TypedDocument.open("docs/operations/encryption.md");
+test.if(LONG)("docs/operations/security.md converts a store that has data", async () => {
+  await using guide = await TypedDocument.open("docs/operations/security.md", "docs/internals/encryption.md");
   await guide.serve("qdfs server /disk1 --port 7000 --address 127.0.0.1:0");
   await guide.run("head -c 32 /dev/urandom > /etc/qdfs.key; echo recognisable | qdfs put - /small");
   await guide.stop("");
@@ -73,9 +73,9 @@ test.if(LONG)("erasing as in docs/operations/space.md leaves nothing of an objec
   await guide.run("grep -rq kept /disk1 && ! grep -r recognisable /disk1");
 });
 
-test.if(LONG)("docs/operations/encryption.md works with the tools that people have", async () => {
+test.if(LONG)("docs/internals/encryption.md works with the tools that people have", async () => {
   await installClients();
-  await using guide = await TypedDocument.open("docs/operations/encryption.md");
+  await using guide = await TypedDocument.open("docs/operations/security.md", "docs/internals/encryption.md");
   await guide.run("head -c 32 /dev/urandom > key");
   await guide.serve("qdfs up --temp --no-s3 --secure --encrypt --key-file key");
   await guide.run("qdfs login TOKEN");
@@ -92,13 +92,12 @@ test.if(LONG)("docs/operations/encryption.md works with the tools that people ha
   ).not.toMatch(/figures|caption/);
 });
 
-test.if(LONG)("docs/operations/audit.md works for an administrator", async () => {
-  await using guide = await TypedDocument.open("docs/operations/audit.md");
+test.if(LONG)("the audit log of docs/operations/monitoring.md works for an administrator", async () => {
+  await using guide = await TypedDocument.open("docs/operations/monitoring.md");
   await guide.serve("qdfs up --temp --secure --no-s3");
   const asAdmin = { "qdfs ": `QDFS_SUPERNODE=${guide.ready("")[0]?.admin} qdfs ` };
   expect(await guide.type("show", asAdmin)).toContain("enroll dn-3");
   expect(await guide.type("verify", asAdmin)).toContain("as they were written");
-  expect(guide.left).toEqual([]);
 });
 
 test.if(LONG)("the commands of docs/guides/users.md work", async () => {

@@ -60,7 +60,7 @@ describe.if(LONG && BROWSER !== undefined)("single sign-on with Keycloak", () =>
     mkdirSync(join(dir, "certs/CAs"), { recursive: true });
     await guide.run(`openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=test -out ${certificate} -keyout ${dir}/example.key \\
       -addext subjectAltName=DNS:localhost,IP:127.0.0.1; cp ${certificate} ${dir}/certs/CAs`);
-    await using proxyGuide = await TypedDocument.open("docs/operations/reverse-proxy.md");
+    await using proxyGuide = await TypedDocument.open("docs/operations/gateways.md");
     const servers = proxyGuide.program("nginx");
     const ofKeycloak = servers
       .slice(0, servers.indexOf("\n}") + 2)

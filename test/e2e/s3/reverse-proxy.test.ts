@@ -23,7 +23,7 @@ for (const language of ["nginx", "caddyfile", "traefik"] as const) {
   test.if(LONG)(`S3 and the web console work behind the manual's ${language} configuration`, async () => {
     await installClients();
     using dir = scratch();
-    await using guide = await TypedDocument.open("docs/operations/reverse-proxy.md");
+    await using guide = await TypedDocument.open("docs/operations/gateways.md");
     const [s3Port, consolePort, port] = [await freePort(), await freePort(), await freePort()];
     await guide.type("server", {
       "/data": "./data --port 7000 --domain s3.example.com",
