@@ -346,7 +346,9 @@ describe.if(LONG)("installation", () => {
       await fourth.run(joining.replace("10.0.0.1", "10.0.0.2"));
       const joinToken = await third.run("qdfs token create --node | grep -o 'qdfs1-[^ ]*'");
       await fourth.run(cluster("datanode").replace("JOIN_TOKEN", joinToken.trim()));
-      await fourth.run(cluster("packaged-gateway").replace("GATEWAY_TOKEN", (await third.run("cat /etc/qdfs/gateway-token")).trim()));
+      await fourth.run(
+        cluster("packaged-gateway").replace("GATEWAY_TOKEN", (await third.run("cat /etc/qdfs/gateway-token")).trim()),
+      );
       await eventually(removeDead);
       await eventually(() => third.run("qdfs doctor"));
       await eventually(() => network.run(getObjects(bucketAt(4))));
