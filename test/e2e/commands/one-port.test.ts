@@ -81,7 +81,7 @@ describe.if(LONG && canRun).each(["open", "secure"])("through one forwarded port
 
   test("the commands of the guide work", async () => {
     const secret = cluster.env.QDFS_SUPERNODE?.replace(/[^@]*$/, "");
-    expect(await succeeds(block("docs/guides/grpc.md", "tunnel").replace("=", `=${secret}`))).toEndWith("\nhello\n");
+    expect(await succeeds(block("docs/guides/library.md", "tunnel").replace("=", `=${secret}`))).toEndWith("\nhello\n");
   });
 
   test("a real tree goes in at the SuperNode, and comes back from a DataNode", async () => {

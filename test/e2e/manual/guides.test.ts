@@ -24,7 +24,7 @@ test.if(LONG)("docs/guides/buckets.md creates buckets and changes their settings
   for (const name of ["create", "versioning", "quota", "no-trash"]) await guide.type(name);
   await guide.run("echo old | qdfs put - /cache/entry; qdfs rm /cache/entry");
   expect(await guide.run("qdfs trash /cache")).not.toContain("/cache/entry");
-  expect(guide.left).toEqual([]);
+  expect(guide.left).toEqual(["webhook", "notifications"]); // the test of s3.md runs those
 });
 
 test.if(LONG)("docs/guides/provisioning.md starts a server from a file, and applies and exports it", async () => {
@@ -42,9 +42,10 @@ test.if(LONG)("docs/guides/library.md works for a programmer, on Node.js and on 
   await guide.write("package.json", "{}");
   // Packing the executable is slow, so that block is left to the long tests of installation.
   await guide.run(`bun ${resolve(import.meta.dir, "../../../src/tools/build-library.ts")}`);
-  await guide.run("mkdir -p node_modules/qdfs/dist && cp -r dist/library node_modules/qdfs/dist");
+  await guide.run("mkdir -p node_modules/qdfs/dist");
+  await guide.run(`cp -r ${resolve(import.meta.dir, "../../../dist/library")} node_modules/qdfs/dist`);
   await guide.run(`cp ${resolve(import.meta.dir, "../../../package.json")} node_modules/qdfs`);
-  expect(guide.left).toEqual(["install"]);
+  expect(guide.left).toEqual(["install", "grpcurl", "python", "secure", "tunnel"]);
   expect(Number.parseInt(await guide.run("du -sk node_modules"), 10)).toBeLessThan(2_000);
 
   const runs = [
@@ -63,9 +64,9 @@ test.if(LONG)("docs/guides/library.md works for a programmer, on Node.js and on 
   expect(await guide.run("qdfs cat /node/log.txt | tail -n 1")).toContain("line 20000");
 });
 
-test.if(LONG)("docs/guides/grpc.md works with grpcurl and in Python", async () => {
+test.if(LONG)("gRPC works as docs/guides/library.md says, with grpcurl and in Python", async () => {
   await installClients(resolve(import.meta.dir, "../../frontends/files-service/clients"));
-  await using guide = await TypedDocument.open("docs/guides/grpc.md");
+  await using guide = await TypedDocument.open("docs/guides/library.md");
   await guide.serve("qdfs up --temp --no-s3");
   expect(await guide.type("grpcurl")).toMatch(/"coordinator": "dn-\d".*"content": "aGVsbG8K".*"path": "\/hello.txt"/s);
   await guide.write("example.py", guide.program("python"));
@@ -75,15 +76,15 @@ test.if(LONG)("docs/guides/grpc.md works with grpcurl and in Python", async () =
   await expect(guide.run("qdfs token credential")).rejects.toThrow("need no credential");
 });
 
-test.if(LONG)("docs/guides/grpc.md works in a secure cluster", async () => {
+test.if(LONG)("gRPC works as docs/guides/library.md says, in a secure cluster", async () => {
   await installClients(resolve(import.meta.dir, "../../frontends/files-service/clients"));
-  await using guide = await TypedDocument.open("docs/guides/grpc.md");
+  await using guide = await TypedDocument.open("docs/guides/library.md");
   await guide.serve("qdfs up --temp --no-s3 --secure");
   await guide.run("qdfs login TOKEN");
   expect(await guide.type("secure")).toContain("has the TLS name sn-1.qdfs.internal");
   const { credential, servers } = JSON.parse(await guide.run("qdfs token credential --json --ca-file ca.pem"));
   const { address, tlsName } = servers.at(-1);
-  const page = await Bun.file(resolve(import.meta.dir, "../../../docs/guides/grpc.md")).text();
+  const page = await Bun.file(resolve(import.meta.dir, "../../../docs/guides/library.md")).text();
   const [, secure = ""] = /^```python secure\n(.*?)^```$/ms.exec(page) ?? [];
   const toDataNode = secure.replace("127.0.0.1:7000", address).replace("supernodes.qdfs.internal", tlsName);
   // The DataNode lacks the shared name, so this channel must go on to its second address.
@@ -106,11 +107,7 @@ test.if(LONG && canMount)("docs/guides/mount.md mounts a directory, and reads an
 
 test.if(LONG)("docs/guides/s3.md works with the tools that people have", async () => {
   await installClients();
-  await using guide = await TypedDocument.open(
-    "docs/operations/gateways.md",
-    "docs/guides/s3.md",
-    "docs/guides/notifications.md",
-  );
+  await using guide = await TypedDocument.open("docs/operations/gateways.md", "docs/guides/s3.md", "docs/guides/buckets.md");
   await guide.serve("qdfs up --temp --no-s3 --secure");
   await guide.run("qdfs login TOKEN");
   const said = await guide.type("gateway", { "--port 9000": "--port 0" });
@@ -129,15 +126,17 @@ test.if(LONG)("docs/guides/s3.md works with the tools that people have", async (
   await guide.type("notifications", { "aws ": `${key} aws `, $S3: endpoint });
   await guide.run("echo new | qdfs put - /photos/new.jpg");
   await until(() => receiver.events.includes("Put new.jpg"), "a notification");
-  expect(guide.left).toEqual([]);
 });
 
-test.if(LONG)("docs/guides/history.md reads, restores and copies a bucket as it was", async () => {
+test.if(LONG)("docs/guides/data-protection.md reads, restores and undeletes a bucket as it was", async () => {
   await installClients();
-  await using guide = await TypedDocument.open("docs/guides/history.md");
+  await using guide = await TypedDocument.open("docs/guides/data-protection.md");
   await guide.serve("qdfs up --temp --nodes 1 --no-s3");
   await guide.serve("QDFS_S3_ACCESS_KEY=my-key QDFS_S3_SECRET_KEY=my-secret qdfs s3 --port 0");
   await guide.run("echo cat | qdfs put - /photos/cat.jpg; echo dog | qdfs put - /photos/dog.jpg");
+  await guide.run("qdfs rm -r /photos");
+  for (const block of ["deleted", "undelete"]) await guide.type(block);
+  expect(await guide.run("qdfs cat /photos/cat.jpg /photos/dog.jpg")).toContain("cat\ndog\n");
   await guide.type("keep");
   const { name, at } = JSON.parse((await guide.run("qdfs bucket at photos now --json")).split("\n")[0]);
   await guide.run("for name in cat.jpg note.txt; do echo ruined | qdfs put - /photos/$name; done; qdfs rm /photos/dog.jpg");
@@ -147,7 +146,8 @@ test.if(LONG)("docs/guides/history.md reads, restores and copies a bucket as it 
   expect(await guide.type("name", own)).toContain(name);
   expect(await guide.type("read", own)).toContain("dog.jpg");
   expect(await guide.type("preview", own)).toContain("note.txt");
-  for (const block of ["restore", "copy", "purge"]) await guide.type(block, own);
+  await guide.run(`qdfs cp -r --at ${at} /photos /photos-before`);
+  for (const block of ["restore", "purge"]) await guide.type(block, own);
   expect(await guide.run("cat cat.jpg; qdfs cat /photos/cat.jpg; qdfs cat /photos-before/dog.jpg")).toStartWith(
     "cat\ncat\ndog\n",
   );

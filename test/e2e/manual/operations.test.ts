@@ -86,20 +86,13 @@ test.if(LONG)("the pages on operations work for an operator, from the first serv
   expect(left).toEqual([...gateways, ...packaged, "set", ...runbooks, ...backups]);
 });
 
-test.if(LONG)("the manual shows a healthy cluster, an undone deletion, and a DataNode that is down", async () => {
-  await using manual = await TypedDocument.open(
-    "docs/operations/monitoring.md",
-    "docs/guides/data-protection.md",
-    "docs/operations/runbooks.md",
-  );
+test.if(LONG)("the manual shows a healthy cluster, and a DataNode that is down", async () => {
+  await using manual = await TypedDocument.open("docs/operations/monitoring.md", "docs/operations/runbooks.md");
   await manual.serve("qdfs up --temp --no-s3");
   await manual.run("for name in cat dog; do echo $name | qdfs put - /photos/$name.jpg; done");
   await manual.run("until qdfs doctor -q; do sleep 1; done");
   await until(async () => /^2 files, /m.test(await manual.run("qdfs status -v")), "heartbeats have reported the files");
   for (const name of ["status", "doctor", "watch"]) await manual.type(name);
-  await manual.run("qdfs rm -r /photos");
-  for (const name of ["deleted", "undelete"]) await manual.type(name);
-  expect(await manual.run("qdfs cat /photos/cat.jpg /photos/dog.jpg")).toContain("cat\ndog\n");
   process.kill(manual.ready("").at(-1).pid, "SIGKILL");
   await until(async () => (await manual.run("qdfs status")).includes(": down, no heartbeat"), "the DataNode is down");
   expect(await manual.run("qdfs status")).toMatch(/^All files can be read and written, but dn-3 .* does not answer/);

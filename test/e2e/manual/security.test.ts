@@ -112,7 +112,8 @@ test.if(LONG)("the commands of docs/guides/users.md work", async () => {
   expect(await guide.run("stat -c %a users.json; qdfs user ls --keys --json")).toMatch(/^600\s*$/);
   expect(await guide.run("qdfs user rm anna -q; qdfs user import users.json")).toContain("imported 1 user");
   expect(JSON.parse(await guide.run("qdfs user ls --json"))).toMatchObject({ name: "anna", policies: [], groups: ["staff"] });
-  expect(await guide.type("reader")).toContain("AWS_ACCESS_KEY_ID=viewer");
+  const readOnly = { '"s3:*"': guide.inline('["s3:GetObject"'), "photos-rw": "photos-ro", anna: "viewer" };
+  expect(await guide.type("add", readOnly)).toContain("AWS_ACCESS_KEY_ID=viewer");
   for (const allowed of ["ListBucket photos", "GetObject photos/cat.jpg"])
     expect(await guide.run(`qdfs user can viewer ${allowed}`)).toContain("yes: The policy photos-ro");
   expect(await guide.run("qdfs user can viewer PutObject photos/cat.jpg || echo exit $?")).toContain("exit 4");

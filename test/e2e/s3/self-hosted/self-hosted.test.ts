@@ -10,7 +10,7 @@ import { LONG, MUST_NOT_SKIP } from "../../../support/long.ts";
 import { canRun, IN_NAMESPACES } from "../../own-network.ts";
 import { installFromConda, installFromDebian, manualBlock } from "../../proxies.ts";
 
-const PAGE = "docs/guides/applications.md";
+const PAGE = "docs/guides/s3.md";
 
 /** `install` returns the directory of the application's programs. */
 const APPLICATIONS = [
