@@ -75,6 +75,42 @@ describe.if(LONG && BROWSER !== undefined)("the states of a page", () => {
     await page.getByText("The data shown is from").waitFor({ state: "detached" });
   });
 
+  test("the plots say that they are loading, that they have failed and that they are stale", async () => {
+    await open("connect");
+    const { promise: released, resolve: release } = Promise.withResolvers<void>();
+    await page.route(/api\/history/, (route) => released.then(() => route.abort()));
+    await go("");
+    await shows("Loading the plots …");
+    release();
+    await shows("This server does not answer.");
+    await page.unroute(/api\/history/);
+    await page.locator(".plots").waitFor();
+    await page.route(/api\/history/, (route) => route.abort());
+    await shows("The data shown is from");
+    expect(await page.locator(".plots").evaluate((plots) => Number(getComputedStyle(plots).opacity))).toBeLessThan(1);
+    await expectUsable();
+  });
+
+  test("the keys and the access to a folder call the root key by that name", async () => {
+    await using secure = await SharedConsole.start("secure");
+    await secure.buckets.create("docs", "test");
+    page = await browser.open(new URL(secure.link).host, "keys", { shows: "form" });
+    await signIn(ROOT_KEY.accessKey);
+    await page
+      .getByRole("listitem")
+      .filter({ hasText: /^Root key/ })
+      .waitFor();
+    expect(await shownText()).not.toContain("s3-of-up");
+    await page.goto(`${secure.link}/#/files/docs`);
+    await page
+      .getByRole("button")
+      .filter({ hasText: /^Access$/ })
+      .click();
+    await page.locator(".reach").getByText("Root key").waitFor();
+    expect(await shownText()).not.toContain("s3-of-up");
+    await page.goto("about:blank");
+  });
+
   test("a server that hangs makes the page stale, and the cluster's state unknown", async () => {
     await put("/docs/hang/a.txt");
     await open("file/docs/hang/a.txt");
@@ -126,6 +162,7 @@ describe.if(LONG && BROWSER !== undefined)("the states of a page", () => {
     for (const text of ["Grüße aus Köln", "shown as Latin-1", "2 versions"]) await shows(text);
     await confirm("Move to trash");
     await shows("has changed since it was shown, and was left alone");
+    expect(await page.getByRole("button", { name: "Retry" }).count()).toBe(0);
     await expectUsable();
 
     await upload("note.txt");

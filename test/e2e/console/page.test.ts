@@ -431,7 +431,7 @@ describe.if(LONG && BROWSER !== undefined)("the page of one machine", () => {
     await until(async () => (await statusOf("GET", "photos")) === 200, "the gateway knows the key");
     expect([await statusOf("PUT", "photos"), await statusOf("GET", "other")]).toEqual([403, 403]);
     const revocable = (name: string) => page.getByRole("button", { name: `Revoke ${name}` }).count();
-    expect([await revocable("anna"), await revocable("s3-of-up")]).toEqual([1, 0]);
+    expect([await revocable("anna"), await revocable("the root key")]).toEqual([1, 0]);
 
     await press("Done");
     await press("New key");

@@ -4,7 +4,7 @@ import type { Client } from "../../../client/client.ts";
 import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
 import { isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
 import { formatAddress, parseDuration } from "../../../core/base/units.ts";
-import { isOpen, isUsersAccount } from "../../../core/cluster/accounts.ts";
+import { isOpen, isRootAccount, isUsersAccount } from "../../../core/cluster/accounts.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { RecentValues } from "../../buckets/recent.ts";
 import { type ListedKey, S3Keys } from "../../iam/keys/s3-keys.ts";
@@ -32,6 +32,7 @@ export async function listKeys(request: ConsoleRequest): Promise<Keys> {
       isOwn: accessKey === request.gateway?.accessKey,
       isOfGateway,
       isOfUsers: isUsersAccount(name, accessKey),
+      isRoot: isRootAccount(name),
     }),
   );
   return { canLimit: await openKeyStore(request).canLimit(), keys, rootUser: ROOT_USER };

@@ -93,6 +93,8 @@ export interface Outcome {
   readonly failure?: string;
   /** True if the change may have been made in spite of the failure. */
   readonly isUnknown?: boolean;
+  /** True if the file is no longer the version that the user has seen, so that the same request would fail again. */
+  readonly isOutdated?: boolean;
   /** For a deletion, as in RemovalResult. */
   readonly isInTrash?: boolean | null;
 }

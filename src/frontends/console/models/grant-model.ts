@@ -52,6 +52,7 @@ export interface ReachRow {
   /** The user of a service account. */
   readonly user?: string;
   readonly accessKey?: string;
+  readonly isRoot?: boolean;
   readonly reach: Reach;
   readonly isManager?: boolean;
 }

@@ -389,6 +389,7 @@ export interface Key {
   readonly isOfGateway: boolean;
   /** True for the account as which gateways act for all users. It is no key for clients. */
   readonly isOfUsers: boolean;
+  readonly isRoot: boolean;
 }
 
 /** The answer to `POST /api/create-key`. No other answer has a secret. */

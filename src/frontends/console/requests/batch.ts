@@ -58,8 +58,14 @@ export async function eachItem(
       const error = asConsoleError(thrown);
       recordObject(request.record, { ...subject, ...outcomeOf(error, "console") });
       if (!isOperatingFailure(error)) throw error;
-      if (codeOf(error) === "ACCESS_DENIED") refusals.push(error);
-      outcomes[index] = { path: item.path, failure: messageOf(error), isUnknown: codeOf(error) === "OUTCOME_UNKNOWN" };
+      const code = codeOf(error);
+      if (code === "ACCESS_DENIED") refusals.push(error);
+      outcomes[index] = {
+        path: item.path,
+        failure: messageOf(error),
+        isUnknown: code === "OUTCOME_UNKNOWN",
+        ...(code === "VERSION_DIFFERS" && { isOutdated: true }),
+      };
     }
   });
   if (refusals.length === items.length) throw refusals[0];

@@ -79,9 +79,9 @@ function KeyList({ answer, again }: { readonly answer: Keys; readonly again: () 
     say("");
     again();
   };
-  const revoke = async (name: string): Promise<void> => {
+  const revoke = async ({ name, isRoot }: Key): Promise<void> => {
     await post("revoke-key", { name });
-    say(`${name} is revoked. Gateways refuse it within a second.`);
+    say(`${isRoot ? "The root key" : name} is revoked. Gateways refuse it within a second.`);
     again();
   };
   const form = (close: () => void) => (
@@ -110,7 +110,7 @@ function KeyList({ answer, again }: { readonly answer: Keys; readonly again: () 
       >
         <ul class="list">
           {answer.keys.map((key) => (
-            <OneKey key={key.accessKey} listed={key} onRevoke={() => revoke(key.name)} />
+            <OneKey key={key.accessKey} listed={key} onRevoke={() => revoke(key)} />
           ))}
         </ul>
       </Card>
@@ -121,7 +121,8 @@ function KeyList({ answer, again }: { readonly answer: Keys; readonly again: () 
 }
 
 function OneKey({ listed, onRevoke }: { readonly listed: Key; readonly onRevoke: () => Promise<void> }) {
-  const { name, accessKey, mayWrite, mayChangeSettings, buckets, untilMs, seenAtMs, isOwn, isOfGateway, isOfUsers } = listed;
+  const { name, accessKey, mayWrite, mayChangeSettings, buckets, untilMs, seenAtMs, isOwn, isOfGateway, isOfUsers, isRoot } =
+    listed;
   const use = isOwn
     ? "used by this session"
     : isOfUsers
@@ -136,7 +137,7 @@ function OneKey({ listed, onRevoke }: { readonly listed: Key; readonly onRevoke:
   return (
     <li>
       <span>
-        {name}
+        {isRoot ? "Root key" : name}
         {accessKey !== name && <code>{accessKey}</code>}
         <small>{details.filter(Boolean).join(". ")}.</small>
       </span>
@@ -145,8 +146,8 @@ function OneKey({ listed, onRevoke }: { readonly listed: Key; readonly onRevoke:
       ) : (
         <ConfirmButton
           label="Revoke"
-          subject={name}
-          title={`Revoke the key ${name}?`}
+          subject={isRoot ? "the root key" : name}
+          title={isRoot ? "Revoke the root key?" : `Revoke the key ${name}?`}
           action="Revoke permanently"
           undo={null}
           onConfirm={onRevoke}

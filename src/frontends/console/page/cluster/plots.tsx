@@ -1,9 +1,11 @@
 /** The load of the last 15 minutes: one quantity in each plot, with a common cursor, and vertical lines at events. */
+
 import { useEffect, useRef, useState } from "preact/hooks";
 import { nodeName } from "../../../../core/base/ids.ts";
 import { formatCount } from "../../../../core/base/units.ts";
 import { chartSvg, type Frame } from "../../../../core/views/chart.ts";
 import type { ClusterEvent, HistoryReply, Series } from "../../../../core/wire/generated/messages.ts";
+import { Loaded } from "../common/loaded.tsx";
 import { ask, type Query, useAnswer } from "../common/server.ts";
 import { timeOfDay } from "../common/times.ts";
 
@@ -48,12 +50,28 @@ const QUANTITIES: readonly Quantity[] = [
 export function Plots({ node = "" }: { readonly node?: string }) {
   const query: Query = { spanMs: SPAN_MS, ...(node === "" ? {} : { nodes: "yes" }) };
   const look = () => Promise.all([ask<HistoryReply>("history", query), ask<readonly ClusterEvent[]>("events")]);
-  const { answer } = useAnswer(node, look, AGAIN_MS);
+  const reading = useAnswer(node, look, AGAIN_MS);
+  // The element keeps a stale answer from fading the rest of the page.
+  return (
+    <div>
+      <Loaded from={reading} doing="Loading the plots">
+        {([history, events]) => <PlotGrid {...{ node, history, events }} />}
+      </Loaded>
+    </div>
+  );
+}
+
+interface GridProps {
+  readonly node: string;
+  readonly history: HistoryReply;
+  readonly events: readonly ClusterEvent[];
+}
+
+function PlotGrid({ node, history, events }: GridProps) {
   /** The step under the cursor, which all plots share. */
   const [pointed, point] = useState<number | null>(null);
-  const [history, events] = [answer?.[0], answer?.[1]];
-  const series = history?.series.find((one) => (one.node === 0 ? "" : nodeName(one.node)) === node);
-  if (history === undefined || events === undefined || series === undefined || series.reads.length === 0) return null;
+  const series = history.series.find((one) => (one.node === 0 ? "" : nodeName(one.node)) === node);
+  if (series === undefined || series.reads.length === 0) return <p class="soft">No load has been measured yet.</p>;
   const { stepMs, endMs } = history;
   const ages = series.reads.map((_, step) => (-(series.reads.length - 1 - step) * stepMs) / 1_000);
   const marks = events

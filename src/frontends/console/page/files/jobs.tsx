@@ -146,9 +146,11 @@ function OneJob({ job }: { readonly job: Job }) {
     job.state = "stopping";
     changed.now();
   };
+  const outdated = new Set(outcomes.flatMap(({ path, isOutdated }) => (isOutdated ? path : [])));
+  const retriable = state === "ended" ? unfinished(job).filter(({ path }) => !outdated.has(path)) : [];
   const retry = (): void => {
     close();
-    startJob({ ...task, items: unfinished(job) });
+    startJob({ ...task, items: retriable });
   };
   const isEnded = state === "ended";
   const failures = isEnded ? outcomes.filter(({ failure }) => failure !== undefined) : [];
@@ -178,7 +180,7 @@ function OneJob({ job }: { readonly job: Job }) {
               Undo
             </button>
           )}
-          {isPartial && (
+          {retriable.length > 0 && (
             <button type="button" onClick={retry}>
               Retry
             </button>

@@ -14,6 +14,7 @@ function titlesOf(row: ReachRow): readonly [name: string, about: string] {
   const { kind, name, user, accessKey } = row;
   if (kind === "everybody") return ["Everybody", "Without a key"];
   if (kind === "direct") return ["qdfs commands", "The cluster's own ports need no token"];
+  if (row.isRoot) return [accessKey ?? name, "Root key"];
   if (kind === "key") return [accessKey ?? name, accessKey === name ? "S3 key" : `S3 key ${name}`];
   if (kind === "provider") return providerTitlesOf(row);
   return [name, { user: "User", group: "Group", token: "Token", "service-account": `Key of ${user}` }[kind]];
