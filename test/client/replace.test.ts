@@ -30,7 +30,7 @@ test("the replacement finishes although every other answer is lost", async () =>
   expect([...members]).toEqual([3]);
 });
 
-test("repair and scrub leave out the DataNodes that were given up", () => {
+test("repair and scrub leave out the DataNodes that were given up", async () => {
   const nodes = [...REPLACED, { number: 3, grpc: "node3:7101" }, { number: 4, grpc: "node4:7101", standing: Standing.DEAD }];
-  expect(nodesFor({ map: { nodes } }, undefined)).toEqual([3]);
+  expect(await nodesFor({ map: { nodes } }, undefined)).toEqual([3]);
 });

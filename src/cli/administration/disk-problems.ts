@@ -5,7 +5,7 @@ import type { DiskProblem } from "../../core/cluster/health/disk-problem.ts";
 import type { ObservedMap } from "../../core/cluster/health/health.ts";
 import { hostOf } from "../../core/cluster/map/hosts.ts";
 import { NO_ADDRESS } from "../../core/cluster/map/map.ts";
-import { namesDisk } from "../../core/cluster/membership/node-names.ts";
+import { isRelativeDisk, namesDisk } from "../../core/cluster/membership/node-names.ts";
 import { lastAddressOf } from "../../core/cluster/membership/replacement.ts";
 import { withAwaitedPaths } from "../../core/doctor/disks.ts";
 import { askForOnlyDisk, findLocalMachine, machinePortOf } from "../../host/supervisor/local-machine.ts";
@@ -38,7 +38,9 @@ export async function askForDiskProblems({
 
 /** The map in which these names mean what `qdfs status` shows. Only paths need the machines' answers. */
 export async function mapForNames(map: ObservedMap, names: readonly string[]): Promise<ObservedMap> {
-  return names.some(namesDisk) ? withAwaitedPaths(map, await askForDiskProblems(map)) : map;
+  return names.some((name) => namesDisk(name) || isRelativeDisk(name))
+    ? withAwaitedPaths(map, await askForDiskProblems(map))
+    : map;
 }
 
 async function isOwnHost(host: string): Promise<boolean> {

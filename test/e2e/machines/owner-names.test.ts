@@ -1,7 +1,7 @@
 /** The owner of three machines with four disks each reads and types disks and machines. */
 import { expect, test } from "bun:test";
 import { mkdirSync, renameSync } from "node:fs";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import { until } from "../../support/harness.ts";
 import { untilSettled } from "../machine-objects.ts";
 import { TestNetwork, WITH_MACHINES } from "../machines.ts";
@@ -85,7 +85,10 @@ test.if(WITH_MACHINES)("a restart logs no failed heartbeats, and a disk is repla
   const awaited = `${network.mount}/data3`;
   expect(await machine.ok(["status"])).toMatch(new RegExp(`^${id} .* ${awaited} `, "m"));
   expect((await machine.run(["doctor"])).stdout.toString()).toMatch(new RegExp(`^${id} +\\S+:${awaited} `, "m"));
-  const { stdout, stderr } = await machine.run(["replace", awaited]);
+  const running = relative(".", `${network.mount}/data1`);
+  expect(await machine.ok(["scrub", "--show", "--node", running])).toContain(`${network.mount}/data1`);
+  await machine.ok(["ls", "/", "--node", running]);
+  const { stdout, stderr } = await machine.run(["replace", relative(".", awaited)]);
   expect(stdout.toString()).toStartWith(`${id} was replaced by dn-4`);
   expect(stderr.split("\n").length).toBeLessThanOrEqual(SCREEN_LINES);
 });

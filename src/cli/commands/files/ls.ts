@@ -7,18 +7,21 @@ import { missingThen } from "../../../client/files/past.ts";
 import type { ListOptions, WatchEvent } from "../../../client/types.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
+import { nodeName } from "../../../core/base/ids.ts";
 import { parseDirectoryPath, parseName, ROOT } from "../../../core/base/path.ts";
 import { markerOf, unmarked } from "../../../core/base/register-name.ts";
 import { segmentsBelow } from "../../../core/base/relative-path.ts";
 import { lineOf } from "../../../core/base/table.ts";
 import { formatCount, formatDuration, formatFiles, parseCount } from "../../../core/base/units.ts";
 import { compareUtf8 } from "../../../core/base/utf8-order.ts";
+import { isRelativeDisk, parseNodeSelector } from "../../../core/cluster/membership/node-names.ts";
 import { ENTRY_COLUMNS, formatEntryPath } from "../../../core/views/files.ts";
 import type { ListEntry } from "../../../core/wire/generated/messages.ts";
 import { refuseMissing } from "../../../host/sync/existence.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { atFlag, checkMoment } from "../../flags/at-flag.ts";
 import { compatibilityFlag, grpcFlag, parseConsistency, watchFlag } from "../../flags/options.ts";
+import { parseLocally } from "../../flags/relative-disk.ts";
 import { type Copies, copiesOn } from "../../locations/listed-copies.ts";
 import type { Moment } from "../../locations/moment.ts";
 import { openMoment } from "../../locations/open-moment.ts";
@@ -124,7 +127,6 @@ export class LsCommand extends ClientCommand {
   #listOptions(): ListOptions {
     return {
       recursive: this.recursive,
-      node: this.node,
       limit: this.limit === undefined ? undefined : parseCount(this.limit, "--limit", 1),
       after: this.after === undefined ? undefined : parseName(this.after),
       eventual: parseConsistency(this.consistency) === "eventual",
@@ -133,8 +135,12 @@ export class LsCommand extends ClientCommand {
   }
 
   async #list(client: FileAccess, output: Output, prefix: Path, options: ListOptions): Promise<void> {
-    const { listing, entries } = this.#listing(client, prefix, options);
-    const copies = this.node === undefined ? undefined : copiesOn(client, this.node, listing, entries);
+    const node =
+      this.node !== undefined && isRelativeDisk(this.node)
+        ? nodeName((await parseLocally(this.node, parseNodeSelector))(asDirect(client).map))
+        : this.node;
+    const { listing, entries } = this.#listing(client, prefix, { ...options, node });
+    const copies = node === undefined ? undefined : copiesOn(client, node, listing, entries);
     const listed = await this.#print(output, copies ?? entries);
     if (copies !== undefined) await this.#sayUnconfirmed(output, copies, listed);
     refuseIncomplete(prefix, listing);

@@ -6,6 +6,7 @@ import { alarmAbout } from "../../../core/cluster/health/alarm.ts";
 import { parseNodeSelector } from "../../../core/cluster/membership/node-names.ts";
 import { LeaveStep, NodeState } from "../../../core/wire/generated/messages.ts";
 import { ClientCommand } from "../../base/base-command.ts";
+import { parseLocally } from "../../flags/relative-disk.ts";
 import type { Output } from "../../output/output.ts";
 
 /** How long to wait for an admitted DataNode to join. It retries every second. */
@@ -30,7 +31,7 @@ export class AdmitCommand extends ClientCommand {
   readonly node = Option.String({ name: "NODE" });
 
   override async run(output: Output): Promise<Exit> {
-    const select = parseNodeSelector(this.node);
+    const select = await parseLocally(this.node, parseNodeSelector);
     return await this.withClient(async (client) => {
       const number = select(client.map);
       await client.leave({ node: number, step: LeaveStep.VOUCH, dryRun: false, acceptLoss: false });

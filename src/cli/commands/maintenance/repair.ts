@@ -85,7 +85,7 @@ export class RepairCommand extends ClientCommand {
     const repairs =
       this.node === undefined
         ? await client.repair(path)
-        : await Promise.all(nodesFor(client, this.node).map((node) => client.repairAt(node, [path])));
+        : await Promise.all((await nodesFor(client, this.node)).map((node) => client.repairAt(node, [path])));
     let worst: QdfsError | undefined;
     for (const repair of repairs) {
       const { node, findings, failure } = repair;
@@ -100,7 +100,7 @@ export class RepairCommand extends ClientCommand {
   /** Prints a line for each bad copy, and a summary for each DataNode. */
   async #all(client: Client, output: Output): Promise<QdfsError | undefined> {
     let worst: QdfsError | undefined;
-    for (const number of nodesFor(client, this.node)) {
+    for (const number of await nodesFor(client, this.node)) {
       const totals = { files: 0, found: 0, repaired: 0, unrepaired: 0 };
       const node = nodeName(number);
       const progress = startProgress(output, node, "files");

@@ -47,7 +47,7 @@ export class ScrubCommand extends ClientCommand {
         if (!(error instanceof QdfsError) || error.code !== "CLUSTER_UNREACHABLE") throw error;
         worst = worseOf(worst, error);
       };
-      const asked = nodesFor(client, this.node);
+      const asked = await nodesFor(client, this.node);
       const answers = await Promise.all(asked.map((node) => client.scrub(node, { start: !this.show }).catch(noteUnreachable)));
       const nodes = asked.filter((_, at) => answers[at] !== undefined);
       const begun = answers.filter((scrub) => scrub !== undefined);

@@ -5,6 +5,7 @@ import { parseDuration } from "../../../core/base/units.ts";
 import { parseNodeSelector } from "../../../core/cluster/membership/node-names.ts";
 import { HISTORY_COLUMNS, historyRows } from "../../../core/views/history.ts";
 import { ClientCommand } from "../../base/base-command.ts";
+import { parseLocally } from "../../flags/relative-disk.ts";
 import { type Output, table } from "../../output/output.ts";
 
 const SINCE_DEFAULT = "5m";
@@ -34,7 +35,7 @@ export class HistoryCommand extends ClientCommand {
 
   override async run(output: Output): Promise<Exit> {
     const spanMs = parseDuration(this.since ?? SINCE_DEFAULT);
-    const select = this.node === undefined ? undefined : parseNodeSelector(this.node);
+    const select = this.node === undefined ? undefined : await parseLocally(this.node, parseNodeSelector);
     return await this.withClient(async (client) => {
       const node = select?.(client.map) ?? 0;
       const reply = await client.history({ spanMs, nodes: node !== 0 });

@@ -58,11 +58,16 @@ export function parseNodesSelector(text: string): (map: ClusterMap) => readonly 
 }
 
 export function namesMachine(text: string): boolean {
-  return MACHINE.test(text);
+  return MACHINE.test(text) && !isRelativeDisk(text);
 }
 
 export function namesDisk(text: string): boolean {
   return DISK.test(text);
+}
+
+/** As in `./d2` or `data/d2`, which only the command line can resolve. A word without a slash is a machine. */
+export function isRelativeDisk(text: string): boolean {
+  return /^(?:\.\.?$|[^/:]+\/)/.test(text);
 }
 
 /** A machine may be called as `qdfs status` calls it, or by its host or its host ID. */
