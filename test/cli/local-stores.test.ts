@@ -1,6 +1,7 @@
-import { expect, mock, test } from "bun:test";
-import { refuseToChoose, sayReached, turnToOther } from "../../src/cli/base/local-stores.ts";
+import { expect, mock, spyOn, test } from "bun:test";
+import { nothingStartsWithin, refuseToChoose, sayReached, turnToOther } from "../../src/cli/base/local-stores.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
+import * as portRanges from "../../src/host/supervisor/port-ranges.ts";
 
 const usual = { address: "127.0.0.1:7000" };
 const other = { address: "127.0.0.1:7250", clusterId: "b", directory: "/srv/b" };
@@ -46,4 +47,14 @@ test("a command that can cost data does not choose between two stores of one use
   expect(choose({}, { user: 2 })).not.toThrow();
   expect(choose({}, { isTemporary: true })).not.toThrow();
   expect(choose({ isTemporary: true }, {})).not.toThrow();
+});
+
+test.each([
+  [0, [], true],
+  [0, [7250], true],
+  [0, [7000], false],
+  [3_600_000, [], false],
+])("a command stops waiting after %d ms, with the ports %j reserved: %p", (ms, ports, isHopeless) => {
+  using _reserved = spyOn(portRanges, "listReservedPorts").mockReturnValue(ports);
+  expect(nothingStartsWithin(ms)()).toBe(isHopeless);
 });

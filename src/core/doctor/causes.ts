@@ -15,7 +15,7 @@ export function byCause(findings: readonly DoctorFinding[]): readonly DoctorFind
   const causes = findings.filter(({ kind }) => CAUSES.has(kind));
   const [first] = causes;
   if (first === undefined || findings[0]?.kind === "forked") return findings;
-  const consequences = findings.filter(({ kind }) => CONSEQUENCES.has(kind));
+  const consequences = findings.filter(({ kind, isConsequence }) => isConsequence || CONSEQUENCES.has(kind));
   const disks = findings.filter(({ disk }) => disk !== undefined);
   const all = [...disks, ...consequences, ...causes];
   const joined: DoctorFinding = {

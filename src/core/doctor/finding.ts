@@ -30,6 +30,8 @@ export interface DoctorFinding {
   readonly examples: readonly string[];
   /** Commands that fix it, in order. DIR and the like are placeholders for what only the operator knows. */
   readonly fix: readonly string[];
+  /** Set if a silent DataNode explains this finding, although its kind can have other causes. */
+  readonly isConsequence?: true;
   /** Set if the finding is about one disk of `qdfs server`. Its `fix` then begins with a physical step, as a comment. */
   readonly disk?: {
     readonly machine: string;

@@ -211,7 +211,11 @@ export function awayFindings(
   const renewing = shellCommand`qdfs remove ${name}   # only if it cannot be started again; a listed machine then starts a new one`;
   const byHand = wayOf(map) === "chart" ? [] : replacing;
   const fix = isListed(map) ? [start, ...(hasFailedAlone ? [renewing] : [])] : [start, ...byHand];
-  return [finding("standby-down", "warning", `the SuperNode ${name} does not answer: ${margin}`, { examples: [silence], fix })];
+  const found = finding("standby-down", "warning", `the SuperNode ${name} does not answer: ${margin}`, {
+    examples: [silence],
+    fix,
+  });
+  return [isListed(map) && !hasFailedAlone ? { ...found, isConsequence: true } : found];
 }
 
 function alarmFindings({ status }: Observations): readonly DoctorFinding[] {

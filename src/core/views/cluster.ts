@@ -261,16 +261,13 @@ export function formatGarbage(garbage: Garbage | null | undefined): readonly str
   ];
 }
 
-const USED: Column<NodeRow> = {
-  title: "bytes",
-  cell: (row) => (row.usedBytes + row.capacityBytes === 0 ? "-" : formatSize(row.usedBytes)),
-  right: true,
-};
-const CAPACITY: Column<NodeRow> = {
-  title: "capacity",
-  cell: (row) => (row.capacityBytes === 0 ? "-" : formatSize(canHoldBytes(row))),
-  right: true,
-};
+/** The status keeps the last figures of a DataNode that is down. A table must not show them as current. */
+function measured(title: string, cell: (row: NodeRow) => string): Column<NodeRow> {
+  return { title, cell: (row) => (row.state === "down" ? "-" : cell(row)), right: true };
+}
+
+const USED = measured("bytes", (row) => (row.usedBytes + row.capacityBytes === 0 ? "-" : formatSize(row.usedBytes)));
+const CAPACITY = measured("capacity", (row) => (row.capacityBytes === 0 ? "-" : formatSize(canHoldBytes(row))));
 const ADDRESS: Column<NodeRow> = { title: "address", cell: (row) => (row.grpc === NO_ADDRESS ? "?" : row.grpc) };
 
 /** What an owner needs to know of each disk. Whoever may not see the paths gets the addresses. */
@@ -310,11 +307,11 @@ export function nodeColumns(rows: readonly NodeRow[]): readonly Column<NodeRow>[
     USED,
     ...when(
       rows.some(({ shards }) => shards > 0),
-      { title: "shards", cell: (row) => formatSize(row.shardBytes), right: true },
+      measured("shards", (row) => formatSize(row.shardBytes)),
     ),
     CAPACITY,
     { title: "home", cell: (row) => formatCount(row.leads), right: true },
-    { title: "ops/s", cell: (row) => formatCount(Math.round(row.opsPerSec)), right: true },
+    measured("ops/s", (row) => formatCount(Math.round(row.opsPerSec))),
     ...when(
       rows.some(({ directory }) => directory !== ""),
       { title: "disk", cell: (row) => row.directory || "?" },

@@ -81,6 +81,7 @@ export function timesWith(map: ClusterMap, nodes: Nodes, n: number): (quorum: Qu
   // The web console shows only one of the two times for each quorum, and each is slow to compute.
   return (quorum) => ({
     get readMs() {
+      if (sets.some((set) => set.length < 2)) return null; // only its peers measure how fast a replica answers
       return costMs({ ...quorum, w: 1 }, { readsPerSec: 1, writesPerSec: 0 }, sets, seen) ?? null; // a read needs no W
     },
     get writeMs() {

@@ -1,5 +1,10 @@
 /** The names of disks and machines, as owners read and type them. */
+
 import { expect, test } from "bun:test";
+import { mkdirSync, symlinkSync } from "node:fs";
+import { relative, resolve } from "node:path";
+import { ownHostId } from "../../../src/adapters/runtime/host-id.ts";
+import { parseLocally } from "../../../src/cli/flags/relative-disk.ts";
 import { silentNodes } from "../../../src/client/admin/replace.ts";
 import { formatAuthor } from "../../../src/core/cluster/accounts.ts";
 import { parseNodeSelector, parseNodesSelector } from "../../../src/core/cluster/membership/node-names.ts";
@@ -10,9 +15,10 @@ import { finding } from "../../../src/core/doctor/finding.ts";
 import { observedHeadline } from "../../../src/core/doctor/headline.ts";
 import { hostRows } from "../../../src/core/doctor/health-rows.ts";
 import { managedStart } from "../../../src/core/doctor/launch.ts";
-import { formatNodeState, nodeRow } from "../../../src/core/views/cluster.ts";
+import { diskColumns, formatNodeState, nodeRow } from "../../../src/core/views/cluster.ts";
 import { formatStorageStatus } from "../../../src/core/views/storage.ts";
 import { type ClusterMap, Standing } from "../../../src/core/wire/generated/messages.ts";
+import { scratch } from "../../support/harness.ts";
 import { mapOf, observationsOf, observedMembers } from "../doctor/fakes.ts";
 
 const HOSTS = ["a", "a", "b", "b", "c", "c"];
@@ -102,4 +108,44 @@ test("without a leader, the space in shards is unknown, and not zero", () => {
 
 test("people read the root key's account as the root key", () => {
   expect(["s3-of-up", "root"].map(formatAuthor)).toEqual(["root key", "root"]);
+});
+
+test("the table of disks shows no figures for one that is down", () => {
+  const rows = observationsOf({ dead: [2] }).status.nodes.map(nodeRow);
+  const figures = rows.map((row) =>
+    diskColumns(rows)
+      .slice(-2)
+      .map(({ cell }) => cell(row)),
+  );
+  expect(figures.slice(0, 2)).toEqual([
+    ["10.0 GiB", expect.stringContaining("GiB")],
+    ["-", "-"],
+  ]);
+});
+
+test("a SuperNode is a part of the finding about a lost disk only on that disk's machine", () => {
+  const problems = (dead: number[]) => {
+    const observed = observedMembers({ nodes: 6, hosts: HOSTS, at: ["a", "b", "c"], dead, away: [3], n: 5, w: 3, r: 3 });
+    const map = { ...placed(observed.map), launch: { listed: true, unit: "" } };
+    return byCause(diagnose({ ...observed, map })).filter(({ kind }) => kind.endsWith("-down"));
+  };
+  expect(problems([6])).toMatchObject([
+    { kind: "node-down", examples: expect.arrayContaining([expect.stringContaining("sn-3")]) },
+  ]);
+  expect(problems([1]).map(({ kind }) => kind)).toEqual(["node-down", "standby-down"]);
+  expect(problems([]).map(({ kind }) => kind)).toEqual(["standby-down"]);
+});
+
+test("a relative path names a disk of this machine, also through a link, and never one of another machine", async () => {
+  using top = scratch();
+  mkdirSync(`${top.path}/real`);
+  symlinkSync("real", `${top.path}/link`);
+  const paths = [resolve("data/d2"), `${top.path}/link`];
+  const far = placed(mapOf({ nodes: 4, hosts: ["far", "far", "near", "near"] }), [...paths, ...paths]);
+  const map = { ...far, nodes: far.nodes.map((node) => (node.number > 2 ? { ...node, hostId: ownHostId() } : node)) };
+  const names = ["data/d2", "./data/d2/", "./data", relative(".", `${top.path}/real`)];
+  const select = async (name: string, within = map) => (await parseLocally(name, parseNodeSelector))(within);
+  expect(await Promise.all(names.map((name) => select(name)))).toEqual([3, 3, 3, 4]);
+  await expect(select("./other")).rejects.toThrow(`no DataNode at near:${resolve("other")}`);
+  await expect(select("data/d2", far)).rejects.toThrow("this machine, which has no disk");
 });

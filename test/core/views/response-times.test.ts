@@ -49,3 +49,8 @@ test("nothing is said about a quorum that cannot be served now, or has too few D
   const { map: quiet, status } = observationsOf();
   expect(timesWith(quiet, status?.nodes ?? [], 3)({ w: 2, r: 2 })).toEqual(unknown);
 });
+
+test("a replica whose peers are all down has no known read time", () => {
+  const { map, nodes } = clusterWith({ nodes: 3, dead: [2, 3] });
+  expect(timesWith(map, nodes, 3)({ w: 1, r: 1 }).readMs).toBeNull();
+});
