@@ -85,10 +85,11 @@ test.if(WITH_MACHINES)("a restart logs no failed heartbeats, and a disk is repla
   const awaited = `${network.mount}/data3`;
   expect(await machine.ok(["status"])).toMatch(new RegExp(`^${id} .* ${awaited} `, "m"));
   expect((await machine.run(["doctor"])).stdout.toString()).toMatch(new RegExp(`^${id} +\\S+:${awaited} `, "m"));
-  const running = relative(".", `${network.mount}/data1`);
+  // Commands on a machine start in its root directory.
+  const running = relative("/", `${network.mount}/data1`);
   expect(await machine.ok(["scrub", "--show", "--node", running])).toContain(`${network.mount}/data1`);
   await machine.ok(["ls", "/", "--node", running]);
-  const { stdout, stderr } = await machine.run(["replace", relative(".", awaited)]);
+  const { stdout, stderr } = await machine.run(["replace", relative("/", awaited)]);
   expect(stdout.toString()).toStartWith(`${id} was replaced by dn-4`);
   expect(stderr.split("\n").length).toBeLessThanOrEqual(SCREEN_LINES);
 });
