@@ -204,7 +204,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ or $labels.place $labels.instance }} has raised the alarm {{ $labels.kind }}"
-          description: "docs/operations/monitoring.md says what it means."
+          description: "docs/reference/monitoring.md#alarms says what it means."
       - alert: QdfsClockWrong
         expr: node:qdfs_alarms{kind="clock"} > 0
         for: 5m
@@ -247,7 +247,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The webhook {{ $labels.webhook }} has not accepted a notification for {{ $value | humanizeDuration }}"
-          description: "The log of {{ $labels.instance }} says why. Notifications wait until the web server accepts them (docs/guides/notifications.md)."
+          description: "The log of {{ $labels.instance }} says why. Notifications wait until the web server accepts them (docs/guides/buckets.md#notifications)."
       - alert: QdfsMirrorBehind
         # Every gateway of the copy reports the age, even if no mirror runs.
         expr: min by (bucket) (qdfs_mirror_age_seconds) > on (bucket) max by (bucket) (qdfs_mirror_age_limit_seconds)

@@ -75,7 +75,7 @@ tests:
           - exp_labels: { severity: warning, instance: g, webhook: index }
             exp_annotations:
               summary: "The webhook index has not accepted a notification for 20m 0s"
-              description: "The log of g says why. Notifications wait until the web server accepts them (docs/guides/notifications.md)."
+              description: "The log of g says why. Notifications wait until the web server accepts them (docs/guides/buckets.md#notifications)."
       - alertname: QdfsFilesUnavailable
         eval_time: 2m
         exp_alerts:
@@ -164,7 +164,7 @@ tests:
           - exp_labels: { severity: warning, instance: a, kind: divergent }
             exp_annotations:
               summary: "a has raised the alarm divergent"
-              description: "docs/operations/monitoring.md says what it means."
+              description: "docs/reference/monitoring.md#alarms says what it means."
 
   - interval: 1m
     input_series:

@@ -13,7 +13,7 @@ export const encryptionOptions = {
     }),
   keyFile: () =>
     Option.String("--key-file", {
-      description: "FILE key of the data directory, 32 random bytes (see docs/operations/encryption.md)",
+      description: "FILE key of the data directory, 32 random bytes (see docs/operations/security.md#encryption-at-rest)",
     }),
   oldKeyFile: () => Option.String("--old-key-file", { description: "FILE the previous key, to rotate to the one in --key-file" }),
 };

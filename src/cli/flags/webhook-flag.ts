@@ -19,7 +19,8 @@ import { type Environment, secretOfVariable } from "../../host/local/small-file.
 
 export function webhookOption() {
   return Option.Array("--webhook", [], {
-    description: "NAME=URL buckets may notify this web server of changes (see docs/guides/notifications.md); may be repeated",
+    description:
+      "NAME=URL buckets may notify this web server of changes (see docs/guides/buckets.md#notifications); may be repeated",
   });
 }
 

@@ -1,4 +1,4 @@
-/** Traces of this process. Without a collector in the environment (docs/operations/tracing.md), nothing is loaded. */
+/** Traces of this process. Without a collector in the environment (docs/operations/monitoring.md#traces), nothing is loaded. */
 
 import type { OtlpTracer } from "../../adapters/telemetry/otlp-tracer.ts";
 import type { Runtime } from "../../core/ports.ts";

@@ -24,7 +24,7 @@ import { isOff, MINIO_KEY_VARIABLES, requireRootAccess, withoutImageDefaults } f
 const REFUSED: readonly (readonly [RegExp, string])[] = [
   [
     /^MINIO_(KMS|SSE)_/,
-    "qdfs has no key service. MINIO_KMS_SECRET_KEY or --encrypt encrypts its data (see docs/operations/encryption.md)",
+    "qdfs has no key service. MINIO_KMS_SECRET_KEY or --encrypt encrypts its data (see docs/operations/security.md#encryption-at-rest)",
   ],
   [/^MINIO_IDENTITY_OPENID_/, "OpenID Connect has no such setting (see docs/guides/single-sign-on.md)"],
   [
@@ -32,9 +32,9 @@ const REFUSED: readonly (readonly [RegExp, string])[] = [
     /^MINIO_IDENTITY_(?!STS_)|^MINIO_POLICY_/,
     "qdfs has its own users and OpenID Connect, but no other identity providers or plugins (see docs/guides/users.md)",
   ],
-  [/^MINIO_NOTIFY_(?!WEBHOOK_)/, "qdfs notifies only webhooks (see docs/guides/notifications.md)"],
+  [/^MINIO_NOTIFY_(?!WEBHOOK_)/, "qdfs notifies only webhooks (see docs/guides/buckets.md#notifications)"],
   [/^MINIO_WORM$/, "qdfs protects objects from changes with object lock, for each bucket (see docs/guides/buckets.md)"],
-  [/^MINIO_AUDIT_/, "qdfs keeps an audit log of its own, in a secure cluster (see docs/operations/audit.md)"],
+  [/^MINIO_AUDIT_/, "qdfs keeps an audit log of its own, in a secure cluster (see docs/operations/monitoring.md#the-audit-log)"],
   [/^MINIO_(DISTRIBUTED|ETCD)_/, "give the URLs of all directories in MINIO_VOLUMES instead (see docs/start/cluster.md)"],
   [/^MINIO_CONFIG$/, "qdfs does not read MinIO's YAML file. Set the variables instead, or use QDFS_CONFIG"],
 ];

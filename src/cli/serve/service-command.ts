@@ -17,7 +17,7 @@ export abstract class ServiceCommand extends QdfsCommand {
   /** The configuration file. It is read by entry/run.ts before the command runs. */
   readonly config = Option.String("--config", {
     description:
-      "FILE read flags from this TOML file. Environment variables work, too, as in QDFS_PORT (see docs/operations/configuration.md)",
+      "FILE read flags from this TOML file. Environment variables work, too, as in QDFS_PORT (see docs/operations/gateways.md#configuration)",
   });
   readonly healthFile = Option.String("--health-file", {
     description: "FILE write this server's health check URL to this file, where `qdfs health` finds it",

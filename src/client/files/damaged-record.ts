@@ -36,6 +36,6 @@ export async function requireRepairable(peers: Peers, path: Path, configuration:
     : "Restore it from a backup, or give it up with `qdfs repair --give-up`";
   throw new QdfsError("CORRUPT", `the record of ${JSON.stringify(path)} is damaged, and no DataNode has an intact copy`, {
     damagedRecord: path,
-    hint: `${advice}; see docs/operations/damaged-database.md`,
+    hint: `${advice}; see docs/operations/runbooks.md#a-damaged-database`,
   });
 }

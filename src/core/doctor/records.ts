@@ -12,7 +12,7 @@ import { lastResortHints } from "./disk-advice.ts";
 import { DOCTOR_EXAMPLES_MAX, type DoctorFinding, finding } from "./finding.ts";
 import type { Observations } from "./observations.ts";
 
-const SCRUB = "qdfs scrub --until-done   # first, to find all damage; then follow docs/operations/damaged-database.md";
+const SCRUB = "qdfs scrub --until-done   # first, to find all damage; then follow docs/operations/runbooks.md#a-damaged-database";
 
 /** The salvage of a damaged database that has the only copies of lost records. Empty if there is no such database. */
 export function salvageHints({ map, status, files }: Observations): readonly string[] {

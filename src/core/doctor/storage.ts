@@ -145,7 +145,7 @@ const FIXES: Readonly<Record<Exclude<AlarmKind, (typeof TOLD_ELSEWHERE)[number]>
   "damaged-database": {
     severity: "critical",
     fix: (node) => [
-      shellCommand`qdfs scrub --node ${node} --until-done   # finds all damage, and repairs what it can; see docs/operations/damaged-database.md`,
+      shellCommand`qdfs scrub --node ${node} --until-done   # finds all damage, and repairs what it can; see docs/operations/runbooks.md#a-damaged-database`,
     ],
   },
   "scrub-late": { severity: "warning", fix: (node) => [shellCommand`qdfs scrub --node ${node}`] },

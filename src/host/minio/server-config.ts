@@ -28,7 +28,11 @@ const FEATURES: readonly Feature[] = [
   },
   { subsystem: /^policy_/, keys: ["url"], why: "a plugin decides what users may do", overridesPolicies: true },
   { subsystem: /^etcd$/, keys: ["endpoints"], why: "the current users are stored in etcd", overridesPolicies: true },
-  { subsystem: /^audit_/, keys: ["endpoint", "brokers"], why: "qdfs keeps its own audit log (docs/operations/audit.md)" },
+  {
+    subsystem: /^audit_/,
+    keys: ["endpoint", "brokers"],
+    why: "qdfs keeps its own audit log (docs/operations/monitoring.md#the-audit-log)",
+  },
 ];
 
 /** Returns whether the stored users have the rights that their policies say. @throws QdfsError WRONG_STATE */

@@ -50,7 +50,7 @@ function unsealContent(content: StoredContent, path: string, { kmsKey, canEncryp
   if (sealing.has(SEALING.keyForClient)) throw unsupported("it is encrypted with a client's key (SSE-C)");
   if (sealing.get(SEALING.algorithm) !== SEAL_ALGORITHM) throw unsupported("it is encrypted in a format that qdfs does not know");
   if (kmsKey === undefined) throw unsupported(`it is encrypted, and ${KMS_VARIABLE} is not set`);
-  if (!canEncrypt) throw unsupported("it is encrypted, and the cluster is not (docs/operations/encryption.md)");
+  if (!canEncrypt) throw unsupported("it is encrypted, and the cluster is not (docs/operations/security.md#encryption-at-rest)");
   const objectKey = decryptObjectKey(transform, path, kmsKey);
   const isKms = sealing.has(SEALING.keyForKms);
   const keyName = kmsKeyNameOf(sealing.get(SEALING.keyName) ?? "");

@@ -85,7 +85,7 @@ function variablesOf(servers: readonly Command[]): Block {
     .filter(({ flag, variable }) => variable !== `QDFS_${flag.slice(2).toUpperCase().replaceAll("-", "_")}`)
     .map(({ flag, variable }) => `The variable of ${code(flag)} is ${code(variable)}.`);
   const ofOneStart = settings.filter(({ isOneStart }) => isOneStart).map(({ flag }) => code(flag));
-  return wrap(`A server also takes its flags from [environment variables and a file](../operations/configuration.md).
+  return wrap(`A server also takes its flags from [environment variables and a file](../operations/gateways.md#configuration).
     The variable of
     \`--http-port\` is \`QDFS_HTTP_PORT\`, and so on. ${[...new Set(irregular)].join(" ")} These flags apply to a single start, so
     they are accepted only on the command line: ${[...new Set(ofOneStart)].join(", ")}.`);

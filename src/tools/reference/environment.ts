@@ -22,7 +22,8 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     MIMALLOC_PURGE_DELAY: "after how many milliseconds a server gives freed memory back to the system (default: 2000)",
     UV_THREADPOOL_SIZE:
       "how many file operations of a DataNode can wait for the disk at the same time (default: 64, or 1/32 of a limit on processes)",
-    TMPDIR: "where a gateway keeps the [unfinished chunks of slow uploads](../operations/gateways.md#requests)",
+    TMPDIR:
+      "where a gateway keeps the [unfinished chunks of slow uploads](../internals/zero-copy.md#when-a-gateway-runs-out-of-memory)",
     TERM: "`dumb` turns off progress bars and full screens",
   },
   S3: {
@@ -33,7 +34,7 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     "QDFS_WEBHOOK_TOKEN_NAME QDFS_WEBHOOK_TOKEN_NAME_FILE":
       "the token that a gateway sends to the webhook `NAME`, or a file with it",
     QDFS_WEBHOOK_TIMEOUT:
-      "how long a gateway waits for the answer of a [webhook](../guides/notifications.md#delivery-and-retries) (default: 1m)",
+      "how long a gateway waits for the answer of a [webhook](../guides/buckets.md#delivery-and-retries) (default: 1m)",
   },
   "MinIO's variables, for `qdfs server`": {
     "MINIO_ROOT_USER MINIO_ROOT_PASSWORD MINIO_ACCESS_KEY MINIO_SECRET_KEY": "the root key. `qdfs up` reads them, too",
@@ -41,11 +42,12 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     "MINIO_KMS_SECRET_KEY MINIO_KMS_SECRET_KEY_FILE": "[encrypts a new cluster](migration.md#the-encryption-key)",
     MINIO_KMS_AUTO_ENCRYPTION: "`on` makes `aws:kms` the default, and needs an encrypted cluster",
     "MINIO_NOTIFY_WEBHOOK_ENABLE MINIO_NOTIFY_WEBHOOK_ENDPOINT": "define a [webhook](migration.md#webhooks)",
-    MINIO_IDENTITY_OPENID_CONFIG_URL: "defines an [OpenID Connect provider](../guides/single-sign-on.md#minios-variables)",
+    MINIO_IDENTITY_OPENID_CONFIG_URL:
+      "defines an [OpenID Connect provider](../internals/access-behaviour.md#minios-variables-for-single-sign-on)",
     MINIO_STS_DURATION: "the maximum duration of an OpenID Connect session",
     MINIO_CONFIG_ENV_FILE: "a [file of variables](../start/one-machine.md#minios-arguments-and-variables)",
     "MINIO_SCHEME MINIO_SCHEME_FILE":
-      "`https` [asks for a certificate](../operations/configuration.md#a-missing-certificate), and `http` ignores the one in `MINIO_CERTS_DIR`",
+      "`https` [asks for a certificate](../operations/gateways.md#https), and `http` ignores the one in `MINIO_CERTS_DIR`",
     MINIO_CERTS_DIR: "used if `--certs-dir` has no certificate (default with `https`: `/certs`)",
     "MINIO_ARGS MINIO_VOLUMES MINIO_ENDPOINTS MINIO_DATA_DIR":
       "[the data directory](../start/one-machine.md#the-data-directory), or a [list](../start/cluster.md#the-list) of directories or URLs",
@@ -84,7 +86,7 @@ const GROUPS: Readonly<Record<string, Variables>> = {
   },
   Traces: {
     "OTEL_EXPORTER_OTLP_ENDPOINT OTEL_EXPORTER_OTLP_TRACES_ENDPOINT":
-      "the collector of [traces](../operations/tracing.md). `/v1/traces` is added to the first; the second is the whole URL",
+      "the collector of [traces](../operations/monitoring.md#traces). `/v1/traces` is added to the first; the second is the whole URL",
     "OTEL_EXPORTER_OTLP_HEADERS OTEL_EXPORTER_OTLP_TRACES_HEADERS": "headers for the collector, as in `x-api-key=SECRET`",
     "OTEL_EXPORTER_OTLP_PROTOCOL OTEL_EXPORTER_OTLP_TRACES_PROTOCOL": "`grpc` gets a warning, because traces are sent over HTTP",
     "OTEL_TRACES_SAMPLER OTEL_TRACES_SAMPLER_ARG": "which traces to record",

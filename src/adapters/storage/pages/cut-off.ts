@@ -9,7 +9,7 @@ const PAGE_COUNT_OFFSET = 28;
 /** SQLite never writes the page at this offset, which it uses for locks. */
 const LOCK_BYTE_OFFSET = 2 ** 30;
 
-export const COPY_RUNBOOK = "docs/operations/damaged-database.md#copy-a-failing-disk";
+export const COPY_RUNBOOK = "docs/operations/runbooks.md#copy-a-failing-disk";
 export const IF_CUT_OFF = `If this is a copy of a failing disk, the old disk may still have the rest: copy it again, into an empty directory, as in ${COPY_RUNBOOK}`;
 
 /** Returns a clause such as "is cut off after 1 MiB of 5 MiB", or undefined if the file and its log have all pages. */

@@ -1,5 +1,5 @@
 /**
- * The gRPC port of a server, for programs in other languages (docs/guides/grpc.md): Files, sessions, control calls, health
+ * The gRPC port of a server, for programs in other languages (docs/guides/library.md): Files, sessions, control calls, health
  * checks and reflection. Our own programs use the HTTP port (http/server.ts), except for commands with --grpc.
  */
 import type { Socket, Server as TcpServer } from "node:net";

@@ -29,7 +29,7 @@ class AuditShowCommand extends ClientCommand {
       outside their token's prefixes, so such attempts are logged only if somebody makes them with another program.
 
       Gateways add the changes and refusals of S3 and the web console, with the client's address and access key.
-      docs/operations/audit.md describes these entries and their limits.
+      docs/reference/monitoring.md#entries-in-the-audit-log describes these entries and their limits.
 
       If a server is killed, its log can lack the denials and reads of the last second. A power loss can lose the last two seconds.
       If the log cannot be written, for example because the disk is full, the server continues, raises an alarm, and later records

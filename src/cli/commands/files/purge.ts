@@ -33,7 +33,7 @@ export class PurgeCommand extends ClientCommand {
 
       Small files are stored in the databases of the DataNodes, which overwrite the purged ones. The command waits for that,
       and exits with code 12 if a DataNode cannot do it. A large database takes long, so use --no-wait if you only need the
-      space. See docs/operations/erase.md.
+      space. See docs/operations/space.md#erase-an-object-everywhere.
 
       If a DataNode is down, the others free their space, and the command names the missing DataNode and exits with code 5. Run
       the command again when the DataNode is back. In a secure cluster, purging needs an administrator's token.

@@ -30,7 +30,7 @@ export class EncryptCommand extends QdfsCommand {
       again. No server starts until it has finished.
 
       Files that it cannot convert, such as damaged databases that were set aside, are named, and the exit code is then 4. The
-      server can start nevertheless. Freed blocks of the disks may still hold old bytes. See docs/operations/encryption.md.
+      server can start nevertheless. Freed blocks of the disks may still hold old bytes. See docs/operations/security.md#encryption-at-rest.
     `,
     examples: [
       ["Check for room", "$0 encrypt /data --key-file /etc/qdfs.key --dry-run"],

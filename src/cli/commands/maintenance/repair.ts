@@ -32,7 +32,7 @@ export class RepairCommand extends ClientCommand {
 
       --give-up permanently deletes a record that is damaged on all replicas, with its versions and their locks, so that the name
       can be used again. Older versions that are intact remain. PATH may also be an internal name that \`qdfs doctor\` prints. See
-      docs/operations/damaged-database.md.
+      docs/operations/runbooks.md#a-damaged-database.
 
       The exit code is 9 if something could not be repaired, and 5 if a DataNode does not answer.
     `,

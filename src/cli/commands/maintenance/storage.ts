@@ -106,7 +106,7 @@ class StorageSetCommand extends ClientCommand {
 
       The DataNodes convert the files in the background, and the files stay readable and writable. --until-done
       returns when all files are converted, and the old copies and shards are deleted. That takes at least the time of
-      --drop-copies-after, and does not end while large files are being written. See docs/operations/erasure-coding.md.
+      --drop-copies-after, and does not end while large files are being written. See docs/operations/scaling.md#erasure-coding.
     `,
     examples: [
       ["Show what a code would save and survive", "$0 storage set 4+2 --dry-run"],
@@ -163,7 +163,7 @@ class StorageSetCommand extends ClientCommand {
 export const STORAGE_COMMANDS: CommandGroup = {
   details: `
     Large files are stored as full copies, or with erasure coding, which needs less space. You can change between the two while
-    the cluster is running. See docs/operations/erasure-coding.md.
+    the cluster is running. See docs/operations/scaling.md#erasure-coding.
   `,
   examples: [
     ["Show how files are stored", "$0 storage"],

@@ -51,7 +51,10 @@ export class S3Command extends GatewayCommand {
       ["Over HTTPS", "$0 s3 --host 10.0.0.5 --tls-cert fullchain.pem --tls-key privkey.pem"],
       ["Buckets also as photos.s3.example.com", "$0 s3 --domain s3.example.com"],
       ["With a read cache, for a remote cluster", "$0 s3 --supernode 10.0.0.9:7000 --cache /var/cache/qdfs --cache-size 100GiB"],
-      ["Notify a web server of changes (see docs/guides/notifications.md)", "$0 s3 --webhook index=http://10.0.0.8:8080/changed"],
+      [
+        "Notify a web server of changes (see docs/guides/buckets.md#notifications)",
+        "$0 s3 --webhook index=http://10.0.0.8:8080/changed",
+      ],
     ],
   });
 

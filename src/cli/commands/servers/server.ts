@@ -57,7 +57,7 @@ export class MinioServerCommand extends UpCommand {
       On these machines, root and the owner of the directories need no token. See docs/start/cluster.md.
 
       A new store takes the erasure code 2+2 from four disks, and 4+2 from six, if that survives any two disks and gives more
-      space than copies. --storage overrides that. See docs/operations/erasure-coding.md.
+      space than copies. --storage overrides that. See docs/operations/scaling.md#erasure-coding.
 
       A new store on a single machine runs a SuperNode on each of up to three disks, so that it serves without any one of them.
       With five copies, which MINIO_STORAGE_CLASS_STANDARD=EC:4 also asks for, it runs five, and serves without any two disks.

@@ -27,6 +27,6 @@ export async function checkEncryption(
 export function encryptionRefusal(): QdfsError {
   return new QdfsError(
     "NOT_ALLOWED",
-    "MinIO stores this object encrypted, and this cluster would not. Encrypt the cluster (docs/operations/encryption.md), or give `qdfs import` or `qdfs mirror` the flag --accept-unencrypted",
+    "MinIO stores this object encrypted, and this cluster would not. Encrypt the cluster (docs/operations/security.md#encryption-at-rest), or give `qdfs import` or `qdfs mirror` the flag --accept-unencrypted",
   );
 }
