@@ -113,6 +113,7 @@ export function testMap(changes: Partial<ClusterMap> = {}, configuration?: Confi
     encrypted: false,
     lives: [],
     weightsBySize: false,
+    directories: [],
     ...changes,
   };
 }

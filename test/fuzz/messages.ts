@@ -293,6 +293,7 @@ export const clusterMap: fc.Arbitrary<ClusterMap> = fc
       encrypted: false,
       lives: [],
       weightsBySize: false,
+      directories: nodes.map((node) => ({ node, path: `/disk${node}` })),
     };
   });
 

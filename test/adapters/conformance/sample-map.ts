@@ -60,4 +60,5 @@ export const MAP: ClusterMap = {
   encrypted: true,
   lives: [],
   weightsBySize: true,
+  directories: [{ node: 1, path: "/disk1" }],
 };
