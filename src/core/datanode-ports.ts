@@ -294,7 +294,7 @@ export interface NodeStore {
   /** The sequence number of the last committed accept. Sequence numbers never repeat. */
   readonly sequence: number;
   /**
-   * The changes after `sequence`, in log order: for each file only the latest accepted value, or its erasure. At least
+   * The changes after `sequence`, in log order: for each file only the latest accepted value, and its erasure. At least
    * the last ERASED_KEPT_MAX erasures are kept, older ones may be missing.
    */
   changesAfter(sequence: number, limit: number): ChangePage;

@@ -10,7 +10,7 @@ export function nodeStoreGarbageConformance(name: string, open: () => OpenNodeSt
   const using = usingStore(open);
 
   describe(`${name} as a node store that forgets`, () => {
-    test("erasing a file adds an entry to the change log, which stays until the file is written again (P14, P19)", () =>
+    test("erasing a file adds an entry to the change log, which stays when the file is written again (P14, P19)", () =>
       using(async ({ store, reopen }) => {
         await store.commit(writes({ accepts: [acceptOf("/a", 1), acceptOf("/b", 2), acceptOf("/c", 3)] }));
         const floor = store.register("/b")?.ballot ?? ABSENT;
@@ -33,8 +33,11 @@ export function nodeStoreGarbageConformance(name: string, open: () => OpenNodeSt
         const again = reopen?.() ?? store;
         check(again);
         await again.commit(writes({ accepts: [acceptOf("/b", 5)] }));
-        expect(again.changesAfter(3, 10).changes).toMatchObject([{ path: "/b", sequence: 5 }]);
-        expect(again.changesAfter(3, 10).changes).toHaveLength(1);
+        for (const after of [0, 3])
+          expect(again.changesAfter(after, 10).changes.slice(-2)).toMatchObject([
+            { path: "/b", sequence: 4, erased: true },
+            { path: "/b", sequence: 5 },
+          ]);
       }));
 
     test("a file may be erased and written again in one commit", () =>
@@ -44,7 +47,10 @@ export function nodeStoreGarbageConformance(name: string, open: () => OpenNodeSt
         await store.commit(writes({ erased: [{ path: "/a", ballot }], accepts: [acceptOf("/a", 2)] }));
         expect([store.usage().files, store.changesAfter(0, 10).changes.map(({ path, sequence }) => [path, sequence])]).toEqual([
           1,
-          [["/a", 3]],
+          [
+            ["/a", 2],
+            ["/a", 3],
+          ],
         ]);
       }));
 

@@ -75,10 +75,10 @@ export class LoggedChanges {
         const { sequence, path } = entry;
         const newest = this.#index.newest(path);
         if (newest === sequence) yield { path, ...this.#registers.stored(path, sequence) };
-        else if ((newest ?? 0) > sequence) continue;
-        else if (!("ballot" in entry)) this.#refuseUnindexed(path, sequence);
-        // An erasure deletes all rows of its file. If there is an earlier row, the erasure's path is damaged.
-        else if (newest === undefined) yield entry;
+        else if ("ballot" in entry) {
+          // An erasure deletes all rows of its file. If there is an earlier row, the erasure's path is damaged.
+          if (newest === undefined || newest > sequence) yield entry;
+        } else if ((newest ?? 0) < sequence) this.#refuseUnindexed(path, sequence);
       }
       examined.through = through;
     }
@@ -98,7 +98,7 @@ export class LoggedChanges {
       const register = newest === at ? this.#registers.newest(path) : undefined;
       if (register !== undefined)
         yield { path, sequence: at, ballot: register.ballot, head: register.head, chosen: register.chosen };
-      else if (newest === undefined) yield* this.#damage.guard("tables", () => this.#garbage.erasedAt(at));
+      else yield* this.#damage.guard("tables", () => this.#garbage.erasedAt(at));
     }
   }
 }

@@ -85,7 +85,7 @@ export class MemoryRows implements RowTransaction<MemoryRow> {
   changesAfter(sequence: number): StoredChange[] {
     if (sequence >= this.sequence) return [];
     const newest = Array.from(this.#files.now.values(), (rows) => rows.at(-1)).filter((row) => row !== undefined);
-    const erased = [...this.#erased.now.values()].filter(({ path }) => !this.#files.now.has(path));
+    const erased = this.#erased.now.values();
     return [...newest, ...erased].filter((change) => change.sequence > sequence).sort((a, b) => a.sequence - b.sequence);
   }
 
