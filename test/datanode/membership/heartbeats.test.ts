@@ -1,5 +1,6 @@
 import { expect, spyOn, test } from "bun:test";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
+import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
 import type { JoinRequest } from "../../../src/core/wire/generated/messages.ts";
 import { AdoptedMap } from "../../../src/datanode/membership/adopted-map.ts";
@@ -94,6 +95,9 @@ test("a DataNode logs each new reason for failed heartbeats once", async () => {
   const { superNode, beats, runtime } = setUp({});
   using warn = spyOn(runtime.log, "warn");
   superNode.isAway = true;
+  await beats.send(false);
+  expect(warn, "a restart of the SuperNode is no reason for a warning").not.toHaveBeenCalled();
+  await runtime.until(sleep(runtime.timers, 60_000));
   for (let beat = 0; beat < 2; beat++) await beats.send(false);
   superNode.refusal = new QdfsError("WRONG_CLUSTER", "this is another cluster");
   for (let beat = 0; beat < 2; beat++) await beats.send(false);

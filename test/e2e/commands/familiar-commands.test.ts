@@ -103,7 +103,7 @@ const UNIX: readonly Row[] = [
   ["find /x -mtime -7", 2, "use --newer"],
   ["find *.jpg", 3, "/*.jpg does not exist"],
   ["tree --max-depth=1 /x", 2, "tree has no option --max-depth: use --depth"],
-  ["remove /x/more/a.jpg", 2, "DataNode"],
+  ["remove /x/more/a.jpg", 3, "no DataNode at"],
   ["rm /x", 2, "use -r"],
   ["rm -rf /x /nowhere", 0, "deleted"],
   ["trash --limit 1 /x", 0, "deleted"],

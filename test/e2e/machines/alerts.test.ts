@@ -82,73 +82,65 @@ async function expectDashboard(prometheus: Prometheus, machines: readonly TestMa
   });
 }
 
-test.if(WITH_MACHINES)(
-  "the loss of any of three machines fires the alerts that are true, and no others",
-  async () => {
-    using dir = scratch();
-    await using network = await TestNetwork.create(3);
-    const { machines, mount } = network;
-    // The speed and the free space of the real disk would fire true alerts of their own.
-    for (const machine of machines)
-      await machine.shell(`cd ${mount}; for disk in data1 data2; do mkdir $disk; mount -t tmpfs disk $disk; done`);
-    const start = (machine: TestMachine) => machine.start([...network.list(3, 2), "--bucket", BUCKET], ENV).ready;
-    await Promise.all(machines.map(start));
-    await machines[0].ok(["bucket", "set", BUCKET, "--quota", "1GiB"]);
-    const objects = new StoredObjects();
-    const use = async (): Promise<void> => {
-      for (const machine of machines) {
-        await objects.putSome(machine);
-        expect(await statusOf(presign(machine, "missing"))).toBe(404);
-      }
-      expect((await machines[0].run(["put", "--if-absent", "/etc/hosts", `/${BUCKET}/object-1`])).exit).not.toBe(0);
-    };
-    await use();
-    await using prometheus = await startPrometheus(dir.path, machines);
-    await prometheus.untilAlerts(NO_BACKUP);
-    await use();
-    await statusOf(presign(machines[0], "small", "PUT"), { method: "PUT", body: "1" });
-    await expectDashboard(prometheus, machines);
-
-    const leaderOf =
-      'qdfs_supernode_up and on (supernode) label_replace(qdfs_supernode_leads == 1, "supernode", "$1", "server", "(.*)")';
-    const [{ metric: leader }] = await prometheus.query(leaderOf);
-    for (const machine of machines.toSorted((a, b) => Number(b.name === leader.machine) - Number(a.name === leader.machine))) {
-      // A dead machine does not even refuse connections.
-      await machine.shell("ip link set eth0 down");
-      await machine.crash();
-      const isDown = `The machine ${machine.name} is down, or none of its servers answers`;
-      await prometheus.untilAlerts(NO_BACKUP, isDown, NO_REDUNDANCY, LACKS_SHARDS);
-      expect(await prometheus.values(dashboard().get("DataNodes down")[0])).toEqual([2]);
-      await machine.shell("ip link set eth0 up");
-      await start(machine);
-      await prometheus.untilAlerts(NO_BACKUP);
+test.if(WITH_MACHINES)("the loss of any of three machines fires the alerts that are true, and no others", async () => {
+  using dir = scratch();
+  await using network = await TestNetwork.create(3);
+  const { machines, mount } = network;
+  // The speed and the free space of the real disk would fire true alerts of their own.
+  for (const machine of machines)
+    await machine.shell(`cd ${mount}; for disk in data1 data2; do mkdir $disk; mount -t tmpfs disk $disk; done`);
+  const start = (machine: TestMachine) => machine.start([...network.list(3, 2), "--bucket", BUCKET], ENV).ready;
+  await Promise.all(machines.map(start));
+  await machines[0].ok(["bucket", "set", BUCKET, "--quota", "1GiB"]);
+  const objects = new StoredObjects();
+  const use = async (): Promise<void> => {
+    for (const machine of machines) {
+      await objects.putSome(machine);
+      expect(await statusOf(presign(machine, "missing"))).toBe(404);
     }
-    expect(await prometheus.values('changes(ALERTS_FOR_STATE{alertname="QdfsNoBackup"}[1h])')).toEqual([0]);
-  },
-  900_000,
-);
+    expect((await machines[0].run(["put", "--if-absent", "/etc/hosts", `/${BUCKET}/object-1`])).exit).not.toBe(0);
+  };
+  await use();
+  await using prometheus = await startPrometheus(dir.path, machines);
+  await prometheus.untilAlerts(NO_BACKUP);
+  await use();
+  await statusOf(presign(machines[0], "small", "PUT"), { method: "PUT", body: "1" });
+  await expectDashboard(prometheus, machines);
 
-test.if(WITH_MACHINES)(
-  "a single machine's alerts name a lost disk, and its own loss is one alert",
-  async () => {
-    using dir = scratch();
-    await using network = await TestNetwork.create(1);
-    const store = await SeveralDisks.mount(network, 3);
-    store.env = ENV;
-    await store.create();
-    await store.untilWhole(3);
-    await using prometheus = await startPrometheus(dir.path, [store.machine]);
+  const leaderOf =
+    'qdfs_supernode_up and on (supernode) label_replace(qdfs_supernode_leads == 1, "supernode", "$1", "server", "(.*)")';
+  const [{ metric: leader }] = await prometheus.query(leaderOf);
+  for (const machine of machines.toSorted((a, b) => Number(b.name === leader.machine) - Number(a.name === leader.machine))) {
+    // A dead machine does not even refuse connections.
+    await machine.shell("ip link set eth0 down");
+    await machine.crash();
+    const isDown = `The machine ${machine.name} is down, or none of its servers answers`;
+    await prometheus.untilAlerts(NO_BACKUP, isDown, NO_REDUNDANCY, LACKS_SHARDS);
+    expect(await prometheus.values(dashboard().get("DataNodes down")[0])).toEqual([2]);
+    await machine.shell("ip link set eth0 up");
+    await start(machine);
     await prometheus.untilAlerts(NO_BACKUP);
+  }
+  expect(await prometheus.values('changes(ALERTS_FOR_STATE{alertname="QdfsNoBackup"}[1h])')).toEqual([0]);
+});
 
-    // The first disk has the first SuperNode.
-    const node = await store.nodeOn(1);
-    const [{ metric }] = await prometheus.query(`qdfs_node_up{node="${node}"}`);
-    await store.takeAway(1);
-    const isDown = [`${node} (${metric.machine}:${network.mount}/data1) is down`, `sn-1 (${metric.machine}) is down`];
-    await prometheus.untilAlerts(NO_BACKUP, NO_REDUNDANCY, ...isDown);
+test.if(WITH_MACHINES)("a single machine's alerts name a lost disk, and its own loss is one alert", async () => {
+  using dir = scratch();
+  await using network = await TestNetwork.create(1);
+  const store = await SeveralDisks.mount(network, 3);
+  store.env = ENV;
+  await store.create();
+  await store.untilWhole(3);
+  await using prometheus = await startPrometheus(dir.path, [store.machine]);
+  await prometheus.untilAlerts(NO_BACKUP);
 
-    await store.machine.crash();
-    await prometheus.untilAlerts("No DataNode reports: no file can be read or written, or Prometheus does not reach them");
-  },
-  600_000,
-);
+  // The first disk has the first SuperNode.
+  const node = await store.nodeOn(1);
+  const [{ metric }] = await prometheus.query(`qdfs_node_up{node="${node}"}`);
+  await store.takeAway(1);
+  const isDown = [`${node} (${metric.machine}:${network.mount}/data1) is down`, `sn-1 (${metric.machine}) is down`];
+  await prometheus.untilAlerts(NO_BACKUP, NO_REDUNDANCY, ...isDown);
+
+  await store.machine.crash();
+  await prometheus.untilAlerts("No DataNode reports: no file can be read or written, or Prometheus does not reach them");
+});

@@ -99,7 +99,7 @@ test("a lifecycle rule gets a prefix that can match", async () => {
   );
   const { json: shown } = await root.call("GET lifecycle", { name: "logs" });
   expect(shown.filter(({ warnings }) => warnings).map(({ title }) => title)).toEqual(["/logs/logs/new/", "s3"]);
-}, 60_000);
+});
 
 test("a CORS origin is stored as browsers send it, and one from S3 that never matches is pointed out", async () => {
   const save = (origins: string) => refusal("POST cors-rule", { name: "site" }, { origins, methods: "PUT" });

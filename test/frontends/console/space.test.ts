@@ -192,13 +192,9 @@ test("a bucket can be deleted when only delete markers are left, and not before"
   expect((await root.call("POST remove-bucket", { name: "markers" })).code).toBe("OK");
 });
 
-test("a lifecycle prefix that is written as a path is refused with its correction", async () => {
-  const { json } = await root.call(
-    "POST lifecycle-rule",
-    { name: "plain" },
-    { id: "x", prefix: "/plain/logs/", expireDays: "1" },
-  );
-  expect(json.message).toContain('Write "logs/"');
+test("a lifecycle prefix that begins with the bucket's name is refused with its correction", async () => {
+  const { json } = await root.call("POST lifecycle-rule", { name: "plain" }, { id: "x", prefix: "plain/logs/", expireDays: "1" });
+  expect(json.message).toContain("Write logs/");
 });
 
 test("a download states its length, and lacks its end if the last check fails", async () => {
