@@ -119,6 +119,9 @@ export const DISK_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/adapters/storage/datanode/stripe-tables.ts", "test/adapters/storage/kept-rows.test.ts", [
     ["an invalid stripe stands in for a copy", "return isValidStripe(stripe) ?", "return stripe ?"],
   ]),
+  ...disabledGuards("src/adapters/storage/datanode/logged-changes.ts", "test/adapters/storage/node-store.test.ts", [
+    ["the change log hides an erasure once the name is used again (P19)", "undefined || newest > sequence", "undefined"],
+  ]),
   ...disabledGuards("src/adapters/storage/datanode/garbage-tables.ts", "test/adapters/storage/node-store.test.ts", [
     ["the change log forgets erasures although it has room for them", "if (this.#erased <= 2 * ERASED_KEPT_MAX) return;", ""],
   ]),
