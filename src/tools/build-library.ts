@@ -42,6 +42,8 @@ async function bundle(): Promise<void> {
     outdir: TARGET,
     target: "node",
     metafile: true,
+    // Names and lines stay, so that stack traces can be read.
+    minify: { syntax: true },
     plugins: [AS_MODULES],
     // grpc-js loads it only for services that we do not use.
     external: ["@grpc/proto-loader"],
