@@ -26,7 +26,7 @@ test("the reference has the flags of a command, and the variables of a server", 
   const page = pages.get("docs/reference/commands.md");
   expect(page).toMatch(/### qdfs put\n[^#]*\* `--if-absent`: /);
   expect(page).toMatch(/## Flags of clients\n[^#]*`login`[^#]*\* `--wait DURATION`: /);
-  expect(page).toMatch(/## Servers\n[^#]*`QDFS_BUCKETS`[^#]*line:[^#]*`--restored`/);
+  expect(page?.split("## Servers\n")[1]?.split("\n### ")[0]).toMatch(/`QDFS_BUCKETS`.*line:.*`--restored`/s);
 });
 
 test("a flag that servers share is described once, and the other servers refer to that", () => {

@@ -64,6 +64,7 @@ export const MAP: ClusterMap = {
   })),
   supernodes: ["h:0"],
   waitingFor: "",
+  directories: [],
   nextNode: 5,
   gone: [{ number: 4, diskId: "e" }],
   restored: 6,
