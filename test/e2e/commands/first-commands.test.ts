@@ -182,8 +182,8 @@ test.if(canRun && LONG)("a data directory that is removed is an expected error f
     mv gone moved
     exits 7 wait $super
     exits 7 wait $node
-    await "sn-1 ended"
-    await "dn-1 ended"
+    await "sn-1 in .* ended"
+    await "dn-1 in .* ended"
     await "all servers have exited"
     exits 7 wait $!
     test ! -e gone`);
