@@ -101,7 +101,7 @@ export class Housekeeping {
   async #finishOpening(): Promise<void> {
     const { replica, runtime, store } = this.#parts;
     const worker = this.#worker;
-    for (let hasMore: boolean | undefined = true; hasMore; ) {
+    for (let hasMore: boolean | undefined = true; hasMore;) {
       const beganMs = runtime.clock.monotonicMs();
       hasMore = await replica.readBetweenCommits(() => !worker.isStopped && store.continueOpening?.());
       if (worker.hasClients) await worker.pause(Math.min(HOUSEKEEPING_MS, runtime.clock.monotonicMs() - beganMs));

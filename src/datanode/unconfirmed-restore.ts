@@ -18,7 +18,7 @@ const NO_FILES = 1;
 export function newestFileMs(store: NodeStore): number {
   let newestMs = 0;
   // Unlike the change log, this scan passes over damaged rows.
-  for (let after: number | undefined = Math.max(0, store.sequence - NEWEST_AMONG); after !== undefined; ) {
+  for (let after: number | undefined = Math.max(0, store.sequence - NEWEST_AMONG); after !== undefined;) {
     const rows = store.headsAfter(after, NEWEST_AMONG);
     newestMs = Math.max(newestMs, ...rows.map(({ head }) => readableHead(head)?.current.writtenAtMs ?? 0));
     after = rows.at(-1)?.sequence;

@@ -59,6 +59,7 @@ export class Specification {
       this.#expression(step),
       this.#expression(invariant),
       witnesses.map((witness) => this.#expression(witness)),
+      [], // No witness ends the simulation.
       runs,
       stepsMax,
       1,
@@ -68,7 +69,7 @@ export class Specification {
     return {
       runs: outcome.samples,
       steps: Math.round(outcome.traceStatistics.averageTraceLength * outcome.samples) - outcome.samples,
-      witnessed: outcome.witnessingTraces,
+      witnessed: outcome.observingTraces,
       violation:
         outcome.status === "ok"
           ? undefined

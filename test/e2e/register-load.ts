@@ -49,7 +49,7 @@ export class RegisterLoad {
 
   /** Resolves when this many more writes have been acknowledged. */
   async moreWrites(count: number): Promise<void> {
-    for (const until = this.writes + count; this.writes < until && !this.#over; ) await Bun.sleep(20);
+    for (const until = this.writes + count; this.writes < until && !this.#over;) await Bun.sleep(20);
   }
 
   /**

@@ -299,13 +299,34 @@ tests:
   - name: two gateways report the same disks, and one of them is lost
     interval: 1m
     input_series:
-      - { series: 'qdfs_flush_duration_seconds_bucket{instance="a",server="dn-1",le="0.128",place="dn-1 (a:/d)"}', values: "0+90x8 stale" }
-      - { series: 'qdfs_flush_duration_seconds_bucket{instance="a",server="dn-1",le="0.256",place="dn-1 (a:/d)"}', values: "0+100x8 stale" }
-      - { series: 'qdfs_flush_duration_seconds_bucket{instance="a",server="dn-1",le="+Inf",place="dn-1 (a:/d)"}', values: "0+100x8 stale" }
-      - { series: 'qdfs_alarms{instance="a",server="dn-1",machine="a",place="dn-1 (a:/d)",kind="disk-full"}', values: "1x8 stale" }
-      - { series: 'qdfs_flush_duration_seconds_bucket{instance="b",server="dn-1",le="0.128",place="dn-1 (a:/d)"}', values: "0+90x60" }
-      - { series: 'qdfs_flush_duration_seconds_bucket{instance="b",server="dn-1",le="0.256",place="dn-1 (a:/d)"}', values: "0+100x60" }
-      - { series: 'qdfs_flush_duration_seconds_bucket{instance="b",server="dn-1",le="+Inf",place="dn-1 (a:/d)"}', values: "0+100x60" }
+      - {
+          series: 'qdfs_flush_duration_seconds_bucket{instance="a",server="dn-1",le="0.128",place="dn-1 (a:/d)"}',
+          values: "0+90x8 stale",
+        }
+      - {
+          series: 'qdfs_flush_duration_seconds_bucket{instance="a",server="dn-1",le="0.256",place="dn-1 (a:/d)"}',
+          values: "0+100x8 stale",
+        }
+      - {
+          series: 'qdfs_flush_duration_seconds_bucket{instance="a",server="dn-1",le="+Inf",place="dn-1 (a:/d)"}',
+          values: "0+100x8 stale",
+        }
+      - {
+          series: 'qdfs_alarms{instance="a",server="dn-1",machine="a",place="dn-1 (a:/d)",kind="disk-full"}',
+          values: "1x8 stale",
+        }
+      - {
+          series: 'qdfs_flush_duration_seconds_bucket{instance="b",server="dn-1",le="0.128",place="dn-1 (a:/d)"}',
+          values: "0+90x60",
+        }
+      - {
+          series: 'qdfs_flush_duration_seconds_bucket{instance="b",server="dn-1",le="0.256",place="dn-1 (a:/d)"}',
+          values: "0+100x60",
+        }
+      - {
+          series: 'qdfs_flush_duration_seconds_bucket{instance="b",server="dn-1",le="+Inf",place="dn-1 (a:/d)"}',
+          values: "0+100x60",
+        }
       - { series: 'qdfs_alarms{instance="b",server="dn-1",machine="a",place="dn-1 (a:/d)",kind="disk-full"}', values: "1x60" }
       - { series: 'qdfs_flush_duration_seconds_bucket{instance="b",server="dn-2",le="0.002"}', values: "0+9000x60" }
       - { series: 'qdfs_flush_duration_seconds_bucket{instance="b",server="dn-2",le="+Inf"}', values: "0+9000x60" }

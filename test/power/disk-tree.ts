@@ -37,7 +37,7 @@ export class StoredFile extends Stored {
   /** Fills `into`, with zeros where nothing was written. @returns how many bytes were read */
   read(into: Uint8Array, offset: number): number {
     const length = Math.max(0, Math.min(into.length, this.sizeBytes - offset));
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const [page, from] = [Math.floor((offset + done) / PAGE_BYTES), (offset + done) % PAGE_BYTES];
       const count = Math.min(PAGE_BYTES - from, length - done);
       const bytes = this.#pages.get(page);
@@ -49,7 +49,7 @@ export class StoredFile extends Stored {
   }
 
   write(bytes: Uint8Array, offset: number): void {
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       const [page, from] = [Math.floor((offset + done) / PAGE_BYTES), (offset + done) % PAGE_BYTES];
       const piece = bytes.subarray(done, done + PAGE_BYTES - from);
       this.#writable(page).set(piece, from);

@@ -78,7 +78,7 @@ async function several(count = 3, quorum = "n=3,w=2,r=2") {
 /** What a reader gets until there is nothing new, and where it is then. */
 async function readOn(member, after) {
   const seen = [];
-  for (let position = after; ; ) {
+  for (let position = after; ;) {
     const reply = await member.watch(position);
     seen.push(...(reply.gap ? ["gap"] : reply.files.map(({ path, version }) => `${path}@${version}`)));
     const isIdle = reply.files.length === 0 && !reply.gap && parsePosition(position).log === parsePosition(reply.position).log;

@@ -210,7 +210,7 @@ class PipedBytes implements ZeroCopyBytes {
   fill(file: number, start: number, end: number): boolean {
     const { pipe2, fcntl, splice } = this.#libc;
     const ends = new Int32Array(2);
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       // A pipe holds a number of pages, so only its first may begin in the middle of one.
       const sizeBytes = Math.min(end - at, PIPE_BYTES - (at % PIPE_BYTES));
       if (pipe2(ends, constants.O_NONBLOCK | O_CLOEXEC) !== 0) return false;

@@ -93,7 +93,7 @@ export class PreparedIndex {
   /** The index may be changed during the iteration. */
   *entries(): Generator<IndexEntry, undefined> {
     this.#commitMarks();
-    for (let last: Row | undefined = ["", "", "", "", 0]; last !== undefined; ) {
+    for (let last: Row | undefined = ["", "", "", "", 0]; last !== undefined;) {
       const [name, key]: Row = last;
       const rows: Row[] = this.#database.reading(() => this.#statements.page.rows(name, key));
       yield* rows.flatMap((row) => this.#entryOf(row) ?? []);

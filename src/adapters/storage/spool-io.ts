@@ -23,11 +23,11 @@ export function spoolFailure(error: unknown, path: string): unknown {
 }
 
 export function writeAll(file: number, bytes: Uint8Array, offset: number): void {
-  for (let done = 0; done < bytes.length; ) done += writeSync(file, bytes, done, bytes.length - done, offset + done);
+  for (let done = 0; done < bytes.length;) done += writeSync(file, bytes, done, bytes.length - done, offset + done);
 }
 
 export function readAll(file: number, target: Uint8Array, offset: number): void {
-  for (let done = 0; done < target.length; ) {
+  for (let done = 0; done < target.length;) {
     const count = readSync(file, target, done, target.length - done, offset + done);
     if (count === 0) throw shortened();
     done += count;

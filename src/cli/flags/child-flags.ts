@@ -41,13 +41,7 @@ export function parseZone(text = ""): string {
 }
 
 type ChildFlag =
-  | keyof typeof childOptions
-  | "scrubPeriod"
-  | "rebalanceRate"
-  | "audit"
-  | "auditSize"
-  | "adaptiveCalm"
-  | "adaptiveDwell";
+  keyof typeof childOptions | "scrubPeriod" | "rebalanceRate" | "audit" | "auditSize" | "adaptiveCalm" | "adaptiveDwell";
 
 export type ChildFlags = RetentionFlags & Readonly<Record<ChildFlag, string | undefined>>;
 

@@ -79,7 +79,7 @@ export function helperCommandLine(argv: readonly string[]): readonly string[] | 
   const places: string[] = [];
   const options: string[] = [];
   let letters = "";
-  for (const words = [...argv]; words.length > 0; ) {
+  for (const words = [...argv]; words.length > 0;) {
     const word = words.shift() ?? "";
     if (word.startsWith("-o")) options.push(word.slice(2) || (words.shift() ?? ""));
     else if (word === "-t") words.shift();

@@ -212,7 +212,7 @@ export class Front {
     const { address, member, output } = this.#options;
     const log = new WaitingLog((text) => output.notice(text));
     const seedNow = (): string => String(tokenIn([address()])?.seed);
-    for (let seed = seedNow(); member !== undefined || this.#pendingBuckets.hasAny || this.#provisioned?.pendingKey; ) {
+    for (let seed = seedNow(); member !== undefined || this.#pendingBuckets.hasAny || this.#provisioned?.pendingKey;) {
       await Bun.sleep(FOLLOW_MS);
       if (this.#isStopped) return;
       if (this.#pendingBuckets.isDue) await this.#createPendingBuckets();

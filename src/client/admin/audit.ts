@@ -50,7 +50,7 @@ async function* pagesOf({ name, connection }: Server, sinceMs: number, onMissing
   const decoder = new TextDecoder();
   let rest = "";
   try {
-    for (let from: string | undefined = ""; from !== undefined; ) {
+    for (let from: string | undefined = ""; from !== undefined;) {
       const page = await connection.audit({ from, sinceMs });
       const lines = (rest + decoder.decode(page.lines, { stream: true })).split("\n");
       rest = lines.pop() ?? "";

@@ -25,7 +25,7 @@ export async function bucketNames(ports: Ports): Promise<StoredBuckets> {
   const { map } = ports.holder;
   const answers = await askEnough(ports, "named their buckets", async (server) => {
     const times = new Map<string, number | undefined>();
-    for (let after: string | undefined = ""; after !== undefined; ) {
+    for (let after: string | undefined = ""; after !== undefined;) {
       const page: BucketNamesReply = await server.bucketNames({ after, cacheGroup: ports.cacheGroup?.id });
       for (const [at, name] of page.names.entries()) times.set(name, page.createdAtMs?.[at] || undefined);
       after = page.more ? page.names.at(-1) : undefined;

@@ -47,7 +47,7 @@ export async function repairAt(ports: ReadPorts, node: NodeNumber, paths: readon
     for (let at = 0; at < paths.length; at += REPAIR_PATHS_MAX) {
       let pending: readonly Path[] = paths.slice(at, at + REPAIR_PATHS_MAX);
       let found = new Map<string, Finding>();
-      for (let since = 0; pending.length > 0; ) {
+      for (let since = 0; pending.length > 0;) {
         const reply = await server.repair({ paths: pending, since });
         found = new Map([...found, ...reply.findings.map((finding) => [keyOf(finding), finding] as const)]);
         unrepaired.push(...reply.unrepaired);

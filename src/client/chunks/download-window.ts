@@ -227,7 +227,7 @@ export class DownloadWindow<Pages extends ZeroCopyBytes> {
   async *#copied(span: Span, pieceBytes: number): AsyncGenerator<Uint8Array, undefined> {
     const { buffers } = this.#parts.memory;
     const piece = buffers.take(pieceBytes);
-    for (let at = 0; span.bytes !== undefined && at < span.bytes.length; ) {
+    for (let at = 0; span.bytes !== undefined && at < span.bytes.length;) {
       const sizeBytes = Math.min(piece.length, span.bytes.length - at);
       piece.set(span.bytes.subarray(at, at + sizeBytes));
       at += sizeBytes;

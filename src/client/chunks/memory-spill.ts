@@ -18,7 +18,7 @@ export class MemorySpill implements Spill {
   async append(bytes: Uint8Array): Promise<boolean> {
     const count = Math.ceil((this.#sizeBytes + bytes.length) / BLOCK_BYTES) - this.#blocks.length;
     if (count * BLOCK_BYTES > this.#reserveBytes.free || !this.#reserveBytes.take(count * BLOCK_BYTES)) return false;
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const offset = this.#sizeBytes % BLOCK_BYTES;
       if (offset === 0) this.#blocks.push(new Uint8Array(BLOCK_BYTES));
       const part = bytes.subarray(at, at + BLOCK_BYTES - offset);

@@ -186,7 +186,7 @@ function mergeWhile(
   sparedCount: number,
   excessOf: (chunks: number, extents: number) => number,
 ): readonly Span[] {
-  for (let layout = given; ; ) {
+  for (let layout = given; ;) {
     const begins = extentBeginnings(layout);
     let excessBytes = excessOf(layout.length, begins.filter(Boolean).length);
     if (excessBytes <= 0) return layout;

@@ -170,7 +170,7 @@ export class Draft {
     if (bytes.length === 0) return;
     this.#sent.clear();
     if (offset > this.sizeBytes) await this.resize(offset);
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       const at = offset + done;
       const block = this.#blockToWrite(at);
       const isLast = block.end === this.sizeBytes;

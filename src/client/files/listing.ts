@@ -77,7 +77,7 @@ export class Listing implements AsyncIterable<ListEntry> {
     const node = this.#select === undefined ? 0 : await this.#findNode(this.#select);
     let after = this.#options.after ?? "";
     let left = limit;
-    for (let more = true; more && left > 0; ) {
+    for (let more = true; more && left > 0;) {
       const request = {
         prefix: this.#prefix,
         recursive,

@@ -187,7 +187,7 @@ function replay(journal: Readable, file: RescueFile, header: Header): Rescue {
   const written: Range[] = lost === undefined ? [] : [lost];
   let [sizeBytes, baseBytes] = [subject.sizeBytes, subject.sizeBytes];
   try {
-    for (let at = header.recordsAt; ; ) {
+    for (let at = header.recordsAt; ;) {
       const [kind, offset = -1, length = -1] = readDoubles(journal, at, RECORD_BYTES);
       if ((kind !== WRITE && kind !== RESIZE) || !isCount(offset) || !isCount(length)) break;
       const bytes = journal.read(at + RECORD_BYTES, length);

@@ -10,7 +10,7 @@ export function readUpTo(file: string | number, bytesMax: number): Buffer | unde
   const bytes = Buffer.allocUnsafe(bytesMax + 1);
   const descriptor = typeof file === "number" ? file : openSync(file, "r");
   try {
-    for (let filled = 0; filled <= bytesMax; ) {
+    for (let filled = 0; filled <= bytesMax;) {
       const count = readSync(descriptor, bytes, filled, bytes.length - filled, null);
       if (count === 0) return Buffer.from(bytes.subarray(0, filled));
       filled += count;

@@ -62,7 +62,7 @@ export class ParityFingerprint {
     assert(MATRIX_AT + streamBytes <= heap.length, "the kernel has room for the key stream of the largest shard");
     const zeros = heap.subarray(SUMS_AT, MATRIX_AT + streamBytes).fill(0);
     heap.set(createCipheriv("aes-128-ctr", this.#key, zeros.subarray(0, 16)).update(zeros.subarray(SUMS_BYTES)), MATRIX_AT);
-    for (let at = 0; at < piece.length; ) {
+    for (let at = 0; at < piece.length;) {
       const position = this.#sizeBytes + at;
       const leadBytes = position % BLOCK_BYTES;
       const part = piece.subarray(at, at + TILE_BYTES - leadBytes);

@@ -20,7 +20,7 @@ export class Deltas {
     const base = this.#bases.get(kind) ?? NO_BYTES;
     const parts: Uint8Array[] = [];
     const shift = base.length - message.length;
-    for (let start = 0; start < message.length; ) {
+    for (let start = 0; start < message.length;) {
       const [inPlace, shifted] = [endOfSame(base, message, start, 0), endOfSame(base, message, start, shift)];
       const changed = Math.max(inPlace, shifted);
       const end = Math.min(endOfChanged(base, message, changed), changed + COUNT_MAX);
@@ -39,7 +39,7 @@ export class Deltas {
   decode(kind: string, delta: Buffer): Buffer {
     const base = this.#bases.get(kind) ?? NO_BYTES;
     const parts: Uint8Array[] = [];
-    for (let at = 0, keptBytes = 0; at < delta.length; ) {
+    for (let at = 0, keptBytes = 0; at < delta.length;) {
       if (at + COUNTS_BYTES > delta.length) throw malformed();
       const [from, same, changed] = [delta.readUInt16LE(at), delta.readUInt16LE(at + 2), delta.readUInt16LE(at + 4)];
       const kept = base.subarray(from, from + same);

@@ -18,12 +18,7 @@ import { LostChunks, type LostChunksParts } from "./lost-chunks.ts";
 
 /** As the result of ChunkRepair.take. `garbage` is a lost chunk that no file needs. */
 type Outcome =
-  | "held"
-  | "rebuilding"
-  | "unavailable"
-  | "lost"
-  | "garbage"
-  | { readonly sizeBytes: number; readonly verifiedBytes?: number };
+  "held" | "rebuilding" | "unavailable" | "lost" | "garbage" | { readonly sizeBytes: number; readonly verifiedBytes?: number };
 
 export interface BackfillParts extends CopyVerifierParts, LostChunksParts {
   readonly runtime: Pick<Runtime, "clock" | "timers">;

@@ -153,7 +153,7 @@ async function scan(
   const byPartition = new Map(of.map(({ partition }) => [partition, new Found()]));
   try {
     for (const chunks of [false, true]) {
-      for (let after: string | undefined = ""; after !== undefined; ) {
+      for (let after: string | undefined = ""; after !== undefined;) {
         const request: Scan = { of, chunks, after, limit: SCAN_PAGE_MAX };
         const answer = await peers.call(node, 0, { scan: request }, CONTROL_CALL_MS);
         if (answer.scanned) addPage(answer.scanned, byPartition, map);

@@ -329,7 +329,7 @@ export class AntiEntropy {
   async #differencesInParts(peer: NodeNumber, within: Range, parts: number): Promise<readonly Difference[]> {
     const found: Difference[] = [];
     let after = within.after;
-    for (let end = false; !end && !this.worker.isStopped; ) {
+    for (let end = false; !end && !this.worker.isStopped;) {
       const compared = await this.#ask(peer, { ...within, after }, parts);
       for (const part of compared.ranges) {
         found.push(...(await this.#differences(peer, { ...within, after, through: part.through }, part, parts)));

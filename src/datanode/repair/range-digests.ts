@@ -86,7 +86,7 @@ export class RangeDigests {
     let sum = new DigestSum();
     let after = asked.after;
     let sizeBytes = 0;
-    for (let looked = 0; ; ) {
+    for (let looked = 0; ;) {
       const slice = await this.#slice(asked.node, { ...asked, after });
       this.#checkMap(asked); // it may have changed in the meantime
       looked += slice.looked;
@@ -114,7 +114,7 @@ export class RangeDigests {
     const sum = new DigestSum();
     const most = Math.min(COMPARE_SLICE, NAMES_PER_SHARED * (expected + 1));
     let after = range.after;
-    for (let end = false; !end; ) {
+    for (let end = false; !end;) {
       const slice = await this.#slice(peer, { ...range, after }, most);
       for (const { digest } of slice.held) sum.add(digest);
       after = slice.last;
@@ -156,7 +156,7 @@ export class RangeDigests {
     if (range.chunks) return replica.readBetweenCommits(() => this.#chunks(peer, range, most));
     const held: Held[] = [];
     let names: { readonly within: readonly Path[]; readonly end: boolean } | undefined;
-    for (let at = 0; names === undefined || at < names.within.length; ) {
+    for (let at = 0; names === undefined || at < names.within.length;) {
       names = await replica.readBetweenCommits(() => {
         const { within, end } = names ?? this.#names(range, most);
         at += this.#addFiles(peer, within.slice(at, at + COMPARE_BATCH), held);

@@ -98,7 +98,7 @@ export async function isSupersededAt({ client }: WithClient, path: Path, version
   if (version.writtenAtMs > atMs) return false;
   const [current] = await keptVersions({ client }, path, { limit: 1 });
   // This bisects the numbers, because the times of a file's versions never go back.
-  for (let [from, to] = [version.version + 1, current?.version ?? 0]; from <= to; ) {
+  for (let [from, to] = [version.version + 1, current?.version ?? 0]; from <= to;) {
     const middle = Math.floor((from + to) / 2);
     const [found] = await keptVersions({ client }, path, { below: middle + 1, limit: 1 });
     if (found === undefined || found.version < from) from = middle + 1;

@@ -165,7 +165,7 @@ async function* contentOf(
   onPiece(first);
   if (first.file !== null) yield first.file.content;
   yield first.content;
-  for (let piece = first; !piece.last; ) {
+  for (let piece = first; !piece.last;) {
     piece = await nextPiece(call);
     if (piece.file !== null || piece.sizeHintBytes !== 0)
       throw new QdfsError("BAD_REQUEST", "only the first piece may have `file` or `size_hint_bytes`; nothing was stored");

@@ -51,7 +51,7 @@ class Filler {
   async fill(ranges: readonly Range[]): Promise<readonly Range[]> {
     const missing: Range[] = [];
     for (const range of ranges) {
-      for (let from = range.from; from < range.to; ) {
+      for (let from = range.from; from < range.to;) {
         const to = Math.min(range.to, (Math.floor(from / MIB) + 1) * MIB);
         if (!(await this.#copy(from, to)))
           missing.push({ from: missing.at(-1)?.to === from ? (missing.pop()?.from ?? from) : from, to });

@@ -104,7 +104,7 @@ export class RollbackPlan {
   }
 
   async *#versionsSince(path: Path, current: Version): AsyncGenerator<Version, undefined> {
-    for (let some: readonly Version[] = [current]; ; ) {
+    for (let some: readonly Version[] = [current]; ;) {
       yield* some.filter(({ writtenAtMs }) => writtenAtMs > this.#atMs);
       const last = some.at(-1);
       if (last === undefined || last.version === 1 || last.writtenAtMs <= this.#atMs) return;

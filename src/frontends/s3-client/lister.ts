@@ -41,7 +41,7 @@ export class Lister {
     const asked = new Set<string>();
     let idlePages = 0;
     let lastBefore = "";
-    for (let next: string | undefined = ""; next !== undefined; ) {
+    for (let next: string | undefined = ""; next !== undefined;) {
       const position: string = next;
       asked.add(position);
       const page: Page = await this.#connection.retrying(() => this.#page(request, position, asked));

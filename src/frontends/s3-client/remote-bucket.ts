@@ -231,7 +231,7 @@ export class RemoteBucket implements SourceBucket {
   ): AsyncGenerator<Uint8Array> {
     const { etag } = first.headers;
     let passedBytes = 0;
-    for (let answer = first; ; ) {
+    for (let answer = first; ;) {
       const startBytes = passedBytes;
       try {
         for await (const piece of this.#connection.piecesOf(answer)) {

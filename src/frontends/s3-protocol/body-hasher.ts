@@ -19,7 +19,7 @@ export class BodyHasher {
   update(piece: Uint8Array): readonly string[] {
     for (const hash of this.#hashes) hash.update(piece);
     const digests: string[] = [];
-    for (let at = 0; at < piece.length && this.#leftBytes[0] !== undefined; ) {
+    for (let at = 0; at < piece.length && this.#leftBytes[0] !== undefined;) {
       const part = piece.subarray(at, at + this.#leftBytes[0]);
       this.#chunkHash ??= new Bun.CryptoHasher("sha256");
       this.#chunkHash.update(part);

@@ -155,7 +155,7 @@ class HashThread {
       },
       takeChunkDigests: () => chunkDigests.splice(0),
       update: async (piece) => {
-        for (let at = 0; at < piece.length; ) {
+        for (let at = 0; at < piece.length;) {
           if (block === undefined) {
             if (!this.#free.take()) await this.#waitForBlock();
             block = this.#blocks.pop();

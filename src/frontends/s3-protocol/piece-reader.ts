@@ -37,7 +37,7 @@ export class PieceReader {
 
   /** @throws S3Error IncompleteBody */
   async *take(sizeBytes: number): AsyncGenerator<Buffer, void> {
-    for (let left = sizeBytes; left > 0; ) {
+    for (let left = sizeBytes; left > 0;) {
       const piece = (await this.piece(left)) ?? cutOff();
       left -= piece.length;
       yield piece;

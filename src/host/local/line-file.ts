@@ -41,7 +41,7 @@ export class LineFile {
     const bytes = Buffer.from(this.#buffer);
     this.#buffer = "";
     this.#attempt(() => {
-      for (let at = 0; at < bytes.byteLength; ) at += writeSync(this.#descriptor, bytes, at);
+      for (let at = 0; at < bytes.byteLength;) at += writeSync(this.#descriptor, bytes, at);
     });
   }
 

@@ -178,7 +178,7 @@ class ShardReader {
       if (this.#handle === undefined) requireSize(this.#file, this.#totalBytes);
       this.#handle ??= await open(this.#file);
       const stored = Buffer.allocUnsafe(block.storedBytes);
-      for (let filled = 0; filled < stored.length; ) {
+      for (let filled = 0; filled < stored.length;) {
         const { bytesRead } = await this.#handle.read(stored, filled, stored.length - filled, block.storedAt + filled);
         if (bytesRead === 0) throw damaged(`${this.#file} ends too early`);
         filled += bytesRead;

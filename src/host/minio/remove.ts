@@ -198,7 +198,7 @@ function removeFromDrive(root: string, item: Item, object: StoredObject): void {
   for (const file of parts) remove(root, file, unlinkSync);
   for (const directory of new Set(parts.map(dirname))) remove(root, directory, rmdirSync);
   remove(root, metadataFileIn(object.directory), unlinkSync);
-  for (let path = item[0]; path.includes("/") && remove(root, join(root, path), rmdirSync); ) path = dirname(path);
+  for (let path = item[0]; path.includes("/") && remove(root, join(root, path), rmdirSync);) path = dirname(path);
 }
 
 /** False for a directory that is not empty. */

@@ -41,7 +41,7 @@ async function readLastAccess(client: Client, name: string, createdAtMs: number)
 
 /** `qdfs put` makes a directory without a marker, so only its files show that it has existed. */
 async function hasWritesAfter(client: Client, marker: string, atMs: number): Promise<boolean> {
-  for (let after = marker; ; ) {
+  for (let after = marker; ;) {
     const { entries, more, incomplete } = await client.names(marker, { after, deleted: true, deletedSinceMs: atMs });
     if (entries.some(({ writtenAtMs }) => writtenAtMs > atMs)) return true;
     requireComplete(incomplete);

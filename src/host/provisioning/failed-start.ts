@@ -31,7 +31,7 @@ export async function tolerateFailure(admin: Administrator, start: FailedStart, 
 async function isNewStore({ client, runtime }: Administrator, { declared, buckets }: FailedStart): Promise<boolean> {
   if ((await provisionRegister(client).read(RECORD_TIMEOUT_MS).catch(ignoreFailure))?.value.file) return false;
   const markers = new Set([...buckets, ...ofKind(declared, "buckets")].map(({ name }) => markerOf(`/${name}`)));
-  for (let after = "", more = true; more; ) {
+  for (let after = "", more = true; more;) {
     const page = await client.names("/", { after, deleted: true, limit: markers.size + 1 });
     if (page.entries.some(({ name }) => !markers.has(name))) return false;
     more = page.more;

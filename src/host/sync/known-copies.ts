@@ -64,7 +64,7 @@ export class KnownCopies {
     const hashes = this.#hashes;
     const hash = hashOf(stamp, other);
     let low = 0;
-    for (let high = hashes.length; low < high; ) {
+    for (let high = hashes.length; low < high;) {
       const middle = (low + high) >>> 1;
       if ((hashes[middle] ?? 0) < hash) low = middle + 1;
       else high = middle;

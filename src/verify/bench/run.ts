@@ -88,17 +88,7 @@ export async function runBench(target: BenchTarget, plan: BenchPlan, runtime: Ru
 }
 
 type Conditions =
-  | "mix"
-  | "clients"
-  | "procs"
-  | "inFlight"
-  | "ratePerSec"
-  | "warmUpSec"
-  | "count"
-  | "sizeBytes"
-  | "sizes"
-  | "files"
-  | "keys";
+  "mix" | "clients" | "procs" | "inFlight" | "ratePerSec" | "warmUpSec" | "count" | "sizeBytes" | "sizes" | "files" | "keys";
 
 function conditionsOf({ plan, directory }: FleetJob): Pick<BenchResult, Conditions | "directory"> {
   const { mix, clients, procs, inFlight, ratePerSec, warmUpMs, sizes, files, keys } = plan;

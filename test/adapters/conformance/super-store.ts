@@ -446,7 +446,7 @@ function plainNames(files: readonly CatalogueFile[], { prefix, delimiter, after,
 
 function compareNames(store: CatalogueStore, files: readonly CatalogueFile[], query: NamesQuery): void {
   let { after } = query;
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const page = store.names({ ...query, after });
     const all = plainNames(files, { ...query, after });
     expect(page.entries.map(({ name, group }) => [name, group])).toEqual(all.slice(0, query.limit));
@@ -509,7 +509,7 @@ function compare(store: CatalogueStore, model: CatalogueStore): void {
 
 function comparePages(store: CatalogueStore, model: CatalogueStore, first: CatalogueQuery): void {
   let after = first.after;
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const page = store.list({ ...first, after });
     expect(page).toEqual(model.list({ ...first, after }));
     after = page.entries.at(-1)?.path ?? after;

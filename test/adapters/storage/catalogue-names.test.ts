@@ -16,7 +16,7 @@ test("a page skips a bounded number of old deletions, and no live file or later 
   store.apply({ files: [deleted("a", 10), ...old, ...live, deleted("w/old", 9), deleted("x/1", 9), deleted("x/2", 11)] });
   const pagesOf = (delimiter: string, limit: number) => {
     const pages = [];
-    for (let after = "", more = true; more; ) {
+    for (let after = "", more = true; more;) {
       const page = store.names({ prefix: "/b/", delimiter, after, limit, deleted: true, deletedSinceMs: 10 });
       pages.push(page.entries.map(({ name }) => name.slice(3)).join(" "));
       [after, more] = [page.entries.at(-1).name, page.more];

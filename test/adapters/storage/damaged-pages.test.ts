@@ -74,7 +74,7 @@ function zero(table: string, sector: number): void {
 const parts = (): string[] => store.damage().map(({ part }) => part);
 
 function check(): string[] {
-  for (let begins = true; store.checkStep(begins); ) begins = false;
+  for (let begins = true; store.checkStep(begins);) begins = false;
   return parts();
 }
 
@@ -299,7 +299,7 @@ test("an older version is not served once the entry of the newest is known to be
   await add({ accepts: [acceptOf("/f1500", 6001)] });
   sql("DELETE FROM paths WHERE random = 'op-6001'");
   open();
-  for (let begins = true; parts().length === 0 && store.checkStep(begins); ) begins = false;
+  for (let begins = true; parts().length === 0 && store.checkStep(begins);) begins = false;
   expect([headOf("/f1500"), headOf("/f1501")]).toEqual([REFUSED, "head of op-1501"]);
   expect([check(), headOf("/f1500")]).toEqual([[], "head of op-6001"]);
 });
@@ -413,7 +413,7 @@ test.if(existsSync("/proc/self/io"))("no step of a check reads much of the datab
   open();
   const readBytes = (): number => Number(/read_bytes: (\d+)/.exec(readFileSync("/proc/self/io", "utf8"))[1]);
   const steps = [];
-  for (let hasMore = true; hasMore; ) {
+  for (let hasMore = true; hasMore;) {
     const before = readBytes();
     hasMore = store.checkStep(steps.length === 0);
     steps.push(readBytes() - before);

@@ -109,7 +109,7 @@ describe("in a store with many buckets and users", () => {
   test("a page of buckets reads only its own settings", async () => {
     using reads = spyOn(Buckets.prototype, "readSettings");
     const names: string[] = [];
-    for (let token = ""; token !== undefined; ) {
+    for (let token = ""; token !== undefined;) {
       reads.mockClear();
       const { xml } = await store.ok("GET", `/?max-buckets=2&continuation-token=${token}`);
       expect(reads.mock.calls.length).toBeLessThanOrEqual(3);

@@ -34,7 +34,7 @@ function open(dir = newDir(), { reads = false, sizeBytesMax = 2 ** 30, key }: Op
 async function read(log: AuditLog) {
   const anchors = new Anchors();
   let text = "";
-  for (let from: string | undefined = ""; from !== undefined; ) {
+  for (let from: string | undefined = ""; from !== undefined;) {
     const { lines, next, written } = await log.page({ from, sinceMs: 0 }, ADMIN);
     text += Buffer.from(lines).toString();
     if (written) anchors.add("dn-1", written);

@@ -142,7 +142,7 @@ export class CheckingClient {
 
   async #list(host: Host): Promise<Set<string>> {
     const keys: string[] = [];
-    for (let isTruncated = true; isTruncated; ) {
+    for (let isTruncated = true; isTruncated;) {
       const page = (await this.#ok(host, "GET", `/data?marker=${keys.at(-1) ?? "0"}`)).body.toString();
       keys.push(...[...page.matchAll(/<Key>(.*?)</g)].map(([, key]) => key));
       isTruncated = page.includes("<IsTruncated>true");

@@ -135,7 +135,7 @@ test("a condition with which an upload begins holds when it is completed", async
 test("uploads are listed by folders, page by page", async () => {
   for (const key of ["up/a/1", "up/a/2", "up/b", "up/c/1"]) await s3.send("POST", `/edges/${key}?uploads`);
   const seen = [];
-  for (let marker = ""; marker !== undefined; ) {
+  for (let marker = ""; marker !== undefined;) {
     const { xml } = await s3.send("GET", `/edges?uploads&prefix=up/&delimiter=/&max-uploads=1&key-marker=${marker}`);
     seen.push(xml.first("Upload")?.textOf("Key") ?? xml.first("CommonPrefixes").textOf("Prefix"));
     marker = xml.textOf("NextKeyMarker");

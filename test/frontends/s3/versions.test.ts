@@ -29,7 +29,7 @@ async function idOf(method: "PUT" | "DELETE", path: string, body?: string): Prom
 /** All items of a listing that is read in pages of this size. */
 async function listInPages(bucket: string, size: number): Promise<readonly string[]> {
   const all: string[] = [];
-  for (let query = ""; ; ) {
+  for (let query = ""; ;) {
     const { items, next, isTruncated } = await list(bucket, `&max-keys=${size}${query}`);
     all.push(...items);
     if (isTruncated === "false") return all;

@@ -90,7 +90,7 @@ export function openStore(directory: string): SqliteNodeStore {
 export async function fabricate(directory: string, shape: Shape): Promise<void> {
   const store = openStore(directory);
   DiskChunkFiles.open(directory);
-  for (let key = 0; key < shape.keys; ) {
+  for (let key = 0; key < shape.keys;) {
     const accepts: AcceptWrite[] = [];
     const chunks: ChunkRow[] = [];
     while (key < shape.keys && chunks.length < CHUNKS_PER_COMMIT) accepts.push(fabricateKey(shape, key++, chunks));

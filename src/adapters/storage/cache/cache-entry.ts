@@ -79,7 +79,7 @@ export async function writeEntry(entry: CacheEntry, chunk: Uint8Array): Promise<
       format.encode(`${name} ${index}`, block, stored.subarray(at, at + block.length + format.proofBytes));
     }
     await using file = await open(entry.path, "w", PRIVATE_FILE);
-    for (let done = 0; done < stored.length; ) done += (await file.write(stored, done, stored.length - done, done)).bytesWritten;
+    for (let done = 0; done < stored.length;) done += (await file.write(stored, done, stored.length - done, done)).bytesWritten;
   } finally {
     scratch.give(stored);
   }

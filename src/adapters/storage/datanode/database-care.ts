@@ -56,7 +56,7 @@ export class DatabaseCare {
 
   /** A rebuild has to outrun the writers, and a busy store may never get to `maintain`. */
   beforeCommit(accepts: number): void {
-    for (let rows = 0; rows <= 2 * accepts && this.#rebuildStep(); ) rows += STEP_ROWS;
+    for (let rows = 0; rows <= 2 * accepts && this.#rebuildStep();) rows += STEP_ROWS;
   }
 
   rebuild(): void {

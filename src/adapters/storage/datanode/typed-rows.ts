@@ -51,7 +51,7 @@ export function* tablePages<Row extends readonly SqlValue[]>(
   const after = query(`WHERE (${keys}) > (${marks}) ORDER BY ${keys} LIMIT ${STEP_ROWS + 1}`);
   const before = query(`WHERE (${keys}) <= (${marks}) ORDER BY ${keys.map((key) => `${key} DESC`)} LIMIT 1`);
   // One more row than a step needs shows that its last key is in order, so that the next step can begin there.
-  for (let rows = query(`ORDER BY ${keys} LIMIT ${STEP_ROWS + 1}`).rows(); ; ) {
+  for (let rows = query(`ORDER BY ${keys} LIMIT ${STEP_ROWS + 1}`).rows(); ;) {
     yield rows.slice(0, STEP_ROWS);
     const last = rows[STEP_ROWS - 1]?.slice(0, keys.length);
     if (last === undefined) return;

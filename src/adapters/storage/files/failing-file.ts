@@ -38,7 +38,7 @@ export class FailingFile implements ByteSource {
 
   #fill(bytes: Buffer, start: number): boolean {
     try {
-      for (let done = 0; this.#file !== undefined && done < bytes.length; ) {
+      for (let done = 0; this.#file !== undefined && done < bytes.length;) {
         const count = readSync(this.#file, bytes, done, bytes.length - done, start + done);
         if (count === 0) break;
         done += count;

@@ -99,7 +99,7 @@ function allocate(file: number, sizeBytes: number): void {
   const fromBytes = heldBytes(fstatSync(file));
   ftruncateSync(file, fromBytes);
   if (fallocate(file, sizeBytes) && fstatSync(file).blocks * STAT_BLOCK_BYTES >= sizeBytes) return;
-  for (let at = fromBytes; at < sizeBytes; ) {
+  for (let at = fromBytes; at < sizeBytes;) {
     const piece = randomBytes(Math.min(STEP_BYTES, sizeBytes - at));
     at += writeSync(file, piece, 0, piece.length, at);
   }

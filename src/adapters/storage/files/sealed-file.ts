@@ -62,7 +62,7 @@ export async function readSealed<T>(
 
 /** Fills the buffer with what begins at `start`. False: the file is too short. */
 export async function isRead(file: FileHandle, buffer: Uint8Array, start: number): Promise<boolean> {
-  for (let filled = 0; filled < buffer.length; ) {
+  for (let filled = 0; filled < buffer.length;) {
     const { bytesRead } = await file.read(buffer, filled, buffer.length - filled, start + filled);
     if (bytesRead === 0) return false;
     filled += bytesRead;

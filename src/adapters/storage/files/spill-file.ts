@@ -108,7 +108,7 @@ export class SpillFile implements Spill {
   async readInto(target: Uint8Array): Promise<void> {
     const cipher = this.#newCipher();
     let crc = 0;
-    for (let at = 0; at < this.#sizeBytes; ) {
+    for (let at = 0; at < this.#sizeBytes;) {
       const reading = this.#file.read(target, at, Math.min(STEP_BYTES, this.#sizeBytes - at), at);
       const { bytesRead } = await reading.catch((error: unknown) => this.#fail(messageOf(error)));
       if (bytesRead === 0) this.#fail("it is too short");

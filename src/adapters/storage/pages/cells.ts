@@ -40,7 +40,7 @@ function typesAt(page: Buffer, start: number, recordBytes: number): number[] | u
   let total = page[start] ?? 0;
   if (total < 2 || total > RECORD_HEADER_BYTES_MAX) return undefined;
   const types: number[] = [];
-  for (let at = start + 1, end = start + total; at < end; ) {
+  for (let at = start + 1, end = start + total; at < end;) {
     const type = varintAt(page, at);
     types.push(type.value);
     total += bytesOfType(type.value);
@@ -89,7 +89,7 @@ export function parsePage(page: Buffer, header: number): TreePage | undefined {
   const cells = [...starts].map((start) => cellAt(page, kind, start));
   let total = page.readUInt16BE(header + 5) + page.readUInt8(header + 7);
   for (const cell of cells) total += cell?.cellBytes ?? Number.NaN;
-  for (let last = 0, free = page.readUInt16BE(header + 1); free > last && free + 4 <= page.length; ) {
+  for (let last = 0, free = page.readUInt16BE(header + 1); free > last && free + 4 <= page.length;) {
     total += page.readUInt16BE(free + 2);
     [last, free] = [free, page.readUInt16BE(free)];
   }

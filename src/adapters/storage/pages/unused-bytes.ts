@@ -196,7 +196,7 @@ export class WipePass {
 function freeListOf(step: Step): { readonly pages: Uint32Array; readonly trunkBytes: ReadonlyMap<number, number> } | undefined {
   const pages: number[] = [];
   const trunkBytes = new Map<number, number>();
-  for (let trunk = step.header.readUInt32BE(HEADER.firstTrunk); trunk !== 0; ) {
+  for (let trunk = step.header.readUInt32BE(HEADER.firstTrunk); trunk !== 0;) {
     const page = step.read(trunk);
     const end = TRUNK_HEADER_BYTES + 4 * page.readUInt32BE(4);
     if (end > page.length || trunkBytes.has(trunk)) return undefined;

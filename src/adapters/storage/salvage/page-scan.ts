@@ -187,7 +187,7 @@ export class PageScan {
     let record = cell.local;
     if (record.length < cell.recordBytes) {
       record = Buffer.alloc(cell.recordBytes);
-      for (let done = cell.local.copy(record), next = cell.overflowPage; done < record.length && this.#use(next, IN_ROW); ) {
+      for (let done = cell.local.copy(record), next = cell.overflowPage; done < record.length && this.#use(next, IN_ROW);) {
         const page = this.#pages.read(next);
         done += page.copy(record, done, 4);
         next = page.readUInt32BE(0);

@@ -671,7 +671,7 @@ export class Database {
       const file = this.#writable[suffix] ?? this.copyGuard.openOwn(suffix, "r+");
       this.#writable[suffix] = file;
       (suffix === "" ? this.#guard?.file : this.#guard?.log)?.noteWrite();
-      for (let done = 0; done < bytes.length; ) done += writeSync(file, bytes, done, bytes.length - done, offset + done);
+      for (let done = 0; done < bytes.length;) done += writeSync(file, bytes, done, bytes.length - done, offset + done);
     } catch (error) {
       throw fileFailure(error, this.path + suffix);
     }

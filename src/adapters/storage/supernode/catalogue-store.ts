@@ -129,7 +129,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
   #checkAll(): boolean {
     checkIntegrity(this.#database);
     let missing = 0;
-    for (const check = new CatalogueCheck(this.#database); !check.isDone; ) missing += check.step(this.#totals).length;
+    for (const check = new CatalogueCheck(this.#database); !check.isDone;) missing += check.step(this.#totals).length;
     return missing === 0;
   }
 

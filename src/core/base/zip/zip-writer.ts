@@ -83,7 +83,7 @@ export async function* zipStream(
 /** Wraps bytes in non-compressed blocks (RFC 1951, section 3.2.4). */
 function deflateBlocks(bytes: Uint8Array): Buffer {
   const parts: Buffer[] = [];
-  for (let rest = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length); rest.length > 0; ) {
+  for (let rest = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length); rest.length > 0;) {
     const block = rest.subarray(0, BLOCK_BYTES_MAX);
     const length = block.indexOf(END_SIGNATURE) + 1 || block.length;
     parts.push(pack([1, 0], [2, length], [2, MAX_16 - length]), rest.subarray(0, length));

@@ -134,7 +134,7 @@ export class TrashIndex {
   async #sumSizes(): Promise<void> {
     const { replica, store } = this.#parts;
     const sizes = new Map<Path, number>();
-    for (let after: string | undefined = KEY.file; after !== undefined && !this.worker.isStopped; ) {
+    for (let after: string | undefined = KEY.file; after !== undefined && !this.worker.isStopped;) {
       const from: string = after;
       const hints = await replica.readBetweenCommits(() => store.hintsAfter(from, PAGE_ENTRIES));
       const files = hints.filter(([key]) => key.startsWith(KEY.file));

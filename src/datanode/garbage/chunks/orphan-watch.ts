@@ -222,7 +222,7 @@ export class OrphanWatch {
   }
 
   async #continueScan(scan: Scan): Promise<void> {
-    for (const untilMs = this.#nowMs + ROUND_INTERVAL_MS_MAX; this.#nowMs < untilMs; ) {
+    for (const untilMs = this.#nowMs + ROUND_INTERVAL_MS_MAX; this.#nowMs < untilMs;) {
       const { value: suspects } = await scan.pages.next();
       if (this.worker.isStopped) return;
       if (suspects === undefined) {

@@ -63,7 +63,7 @@ export class LifecycleSchedule {
     const due = new Set(this.#dueMs.entries().flatMap(([path, dueMs]) => (dueMs <= nowMs ? [path] : [])));
     for (const path of due) this.#unschedule(path);
     for (const kind of KINDS)
-      for (let after: Path | undefined = kind; after !== undefined; ) after = yield* this.#passes(kind, after);
+      for (let after: Path | undefined = kind; after !== undefined;) after = yield* this.#passes(kind, after);
     for (const [name, { metRound }] of this.#buckets) if (metRound < this.#round) this.#buckets.delete(name);
     for await (const path of this.#changedThrough(sequence)) {
       due.delete(path);
@@ -177,7 +177,7 @@ export class LifecycleSchedule {
   async *#changedThrough(last: number): AsyncGenerator<Path, undefined> {
     const { replica, store } = this.#parts;
     if (this.#buckets.values().every(({ passRound }) => passRound === this.#round)) return;
-    for (let after = this.#sequence; after < last && !this.#isStopped(); ) {
+    for (let after = this.#sequence; after < last && !this.#isStopped();) {
       const { changes, through } = await replica.readBetweenCommits(() => store.changesAfter(after, SCAN_PAGE_MAX));
       for (const { path, sequence } of changes)
         if (sequence <= last && KINDS.some((kind) => path.startsWith(kind)) && this.#isBetweenPasses(path)) yield path;

@@ -41,7 +41,7 @@ export async function* purgeCandidates(scan: PurgeScan, prefix: Path): AsyncGene
 async function scanSequentially({ store, replica, isOurs, isStopped }: PurgeScan): Promise<ReadonlySet<Path> | undefined> {
   const found = new Set<Path>();
   const sequenceMax = store.sequence + store.usage().files;
-  for (let after = 0, characters = 0; after <= sequenceMax && characters <= FOUND_CHARACTERS_MAX && !isStopped(); ) {
+  for (let after = 0, characters = 0; after <= sequenceMax && characters <= FOUND_CHARACTERS_MAX && !isStopped();) {
     const rows = await replica.readBetweenCommits(() => store.headsAfter(after, HEADS_PER_PAGE));
     for (const { sequence, path, head } of rows) {
       after = sequence;

@@ -108,7 +108,7 @@ export class Wiper {
   /** The files that have had several versions, in their order on disk, which avoids a random read for each. */
   async *#changedFiles(): AsyncGenerator<readonly Path[], undefined> {
     const { replica, store } = this.#parts;
-    for (let after = 0, last = store.sequence; after < last && !this.worker.isStopped; ) {
+    for (let after = 0, last = store.sequence; after < last && !this.worker.isStopped;) {
       const rows = await replica.readBetweenCommits(() => store.headsAfter(after, FILES_PER_PAGE));
       after = Math.max(after + 1, rows.at(-1)?.sequence ?? last);
       yield rows.filter(({ head }) => readableHead(head)?.current.version !== 1).map(({ path }) => path);

@@ -17,7 +17,7 @@ export async function removeLoneMarkers(request: ConsoleRequest, bucket: string)
   const prefix = `/${bucket}/`;
   let hasContent = false;
   const forEachKey = async (visit: (entry: NameEntry) => Promise<void>): Promise<void> => {
-    for (let after: string | undefined = prefix; after !== undefined && !hasContent; ) {
+    for (let after: string | undefined = prefix; after !== undefined && !hasContent;) {
       const { entries, more, incomplete } = await request.client.names(prefix, { after, deleted: true });
       requireComplete(incomplete);
       await forEachConcurrently(

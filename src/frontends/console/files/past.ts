@@ -76,7 +76,7 @@ async function doubtsAbout(request: PastRequest, folder: string): Promise<string
 export async function pastFolder(unchecked: UncheckedRequest, folder: string, atMs: number, page: Page): Promise<Folder> {
   const request = await permitPast(unchecked, folder, atMs);
   const found: Entry[] = [];
-  for (let [after, more] = [page.after || markerOf(folder), true]; more && found.length <= page.limit; ) {
+  for (let [after, more] = [page.after || markerOf(folder), true]; more && found.length <= page.limit;) {
     stopIfAbandoned(request);
     const names = await request.client.names(markerOf(folder), { delimiter: "/", deleted: true, after, limit: FILES_IN_FLIGHT });
     request.doubts.add(names.incomplete);

@@ -62,7 +62,7 @@ export class TrashListing {
   /** `cursor` is empty, or comes from `timeCursor`. @throws QdfsError BAD_REQUEST */
   async *newestFirst(cursor: string): AsyncGenerator<DeletedEntry, undefined> {
     const newestOf = (all: DeletedEntry[]) => all.sort((a, b) => compareByTime(a.entry, b.entry)).slice(0, SORTED_AT_ONCE);
-    for (let after: Position | undefined = positionOf(cursor); after !== undefined; ) {
+    for (let after: Position | undefined = positionOf(cursor); after !== undefined;) {
       let found: DeletedEntry[] = [];
       for await (const deleted of this.byName("")) {
         if (compareByTime(deleted.entry, after) > 0) found.push(deleted);

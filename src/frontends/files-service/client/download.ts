@@ -93,7 +93,7 @@ class Download {
     const first = this.#firstBytes.subarray(start, end);
     if (first.length > 0) yield first;
     let { eventual } = this.#request;
-    for (let offset = start + first.length; offset < end; ) {
+    for (let offset = start + first.length; offset < end;) {
       const from = offset;
       try {
         for await (const piece of this.#stream(offset, end - offset, eventual, isPassing)) {

@@ -86,7 +86,7 @@ async function itemsAfter(call: Call, keyMarker: string, idMarker: string, count
     const below = named?.version ?? (await storedAs(call, path, versioned, NULL).next()).value?.version;
     for await (const item of versionsOf(call, keyMarker, versioned, below)) if (items.push(item) === count) break;
   }
-  for (let after: string | undefined = keyMarker; after !== undefined && items.length < count; ) {
+  for (let after: string | undefined = keyMarker; after !== undefined && items.length < count;) {
     // The first page is enough, unless some of its names have no visible version.
     const { entries, next } = await pageOf(call, after, after === keyMarker ? count : NAMES_MAX, versioned);
     const ahead = Math.min(count, FILES_IN_FLIGHT);

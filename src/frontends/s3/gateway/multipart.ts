@@ -263,7 +263,7 @@ async function* uploadsAfter(call: Call, keyMarker: string, id: string): AsyncGe
   const bucket = `/${request.bucket}/`;
   const prefix = request.query.get("prefix") ?? "";
   let shown = commonPrefixOf(call, keyMarker);
-  for (let after = { path: keyMarker === "" ? "" : `${bucket}${keyMarker}`, id }, more = true; more; ) {
+  for (let after = { path: keyMarker === "" ? "" : `${bucket}${keyMarker}`, id }, more = true; more;) {
     const page = await client.uploads.open(`${bucket}${prefix}`, after, NAMES_MAX);
     requireComplete(page.incomplete);
     for (const upload of page.uploads) {

@@ -76,7 +76,7 @@ export async function hasTraces(client: Client, scope: Scope): Promise<boolean> 
 
 /** The cluster's files in the scope, without the marker of the directory itself. */
 export async function* filesIn(client: Client, scope: Scope): AsyncGenerator<NameEntry, undefined> {
-  for (let after = markerOf(scope.directory), more = true; more; ) {
+  for (let after = markerOf(scope.directory), more = true; more;) {
     const page = await client.names(pathOf(scope, scope.prefix), { after });
     if (page.incomplete !== "")
       throw new QdfsError("CLUSTER_WAITING", `the files in the cluster cannot be listed: ${page.incomplete}`);

@@ -118,7 +118,7 @@ export class Follower {
   /** Runs until the lease is lost, or the mirror has stopped. Other failures are shown in the status, and tried again. */
   async run(): Promise<void> {
     const { runtime, signal } = this.#parts;
-    for (let failures = 0; !signal.aborted; ) {
+    for (let failures = 0; !signal.aborted;) {
       try {
         const pauseMs = await this.#step();
         if (failures > 0) this.#options.say("the mirror works again");

@@ -70,7 +70,7 @@ async function isUnused(stores: Stores): Promise<boolean> {
 
 /** Deleted files count, and the directories of buckets do not. */
 export async function hasFiles({ client, runtime }: Stores, prefix: Path, writtenBeforeMs = Infinity): Promise<boolean> {
-  for (let after = ""; ; ) {
+  for (let after = ""; ;) {
     const { entries, more } = await completeNames(client, runtime, prefix, { after, deleted: true, limit: 1_000 });
     if (entries.some(({ name, writtenAtMs }) => name !== `/${bucketIn(name)}/` && writtenAtMs < writtenBeforeMs)) return true;
     if (!more) return false;

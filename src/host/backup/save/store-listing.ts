@@ -29,7 +29,7 @@ export function epochOf({ clusterId, restored, restoredBy }: ClusterMap): string
 export async function* listNames(client: Client, runtime: Runtime, stamps = false): AsyncGenerator<readonly NameEntry[]> {
   const pageAfter = (after = ""): Promise<NamePage> =>
     completeNames(client, runtime, "/", { after, limit: PAGE_NAMES, deleted: true, stamps });
-  for (let next: Promise<NamePage> | undefined = pageAfter(); next !== undefined; ) {
+  for (let next: Promise<NamePage> | undefined = pageAfter(); next !== undefined;) {
     const { entries, more }: NamePage = await next;
     next = more ? pageAfter(entries.at(-1)?.name) : undefined;
     next?.catch(() => {}); // the next round throws it

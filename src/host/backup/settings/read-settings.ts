@@ -122,7 +122,7 @@ async function withSecrets(client: Client, listed: readonly ListedKey[]): Promis
 /** Deleted directories are included, because a bucket's settings, its policy and its S3 versions can lack a directory. */
 async function topDirectories(client: Client, runtime: Runtime): Promise<readonly string[]> {
   const names: string[] = [];
-  for (let after = "", more = true; more; ) {
+  for (let after = "", more = true; more;) {
     const page = await completeNames(client, runtime, "/", { delimiter: "/", deleted: true, after });
     for (const { name } of page.entries) if (/^\/[^/]+\/$/.test(name)) names.push(name.slice(1, -1));
     more = page.more;

@@ -63,7 +63,7 @@ export class DirectoryTarget implements Target {
         const { offset, length } = range ?? { offset: 0, length: (await file.stat()).size };
         if (length > FILE_BYTES_MAX) throw new QdfsError("CORRUPT", `${path} is too large for a file of a backup`);
         const bytes = Buffer.allocUnsafeSlow(length);
-        for (let filled = 0; filled < length; ) {
+        for (let filled = 0; filled < length;) {
           const { bytesRead } = await file.read(bytes, filled, length - filled, offset + filled);
           if (bytesRead === 0) return bytes.subarray(0, filled);
           filled += bytesRead;
@@ -151,7 +151,7 @@ async function writeNewFile(path: string, bytes: Uint8Array): Promise<void> {
 async function writeSequentially(path: string, bytes: Uint8Array): Promise<void> {
   const file = await open(path, "wx");
   try {
-    for (let written = 0; written < bytes.length; )
+    for (let written = 0; written < bytes.length;)
       written += (await file.write(bytes, written, bytes.length - written)).bytesWritten;
     await flushFile(file.fd, "data");
   } finally {

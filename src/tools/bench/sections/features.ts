@@ -150,7 +150,7 @@ async function versions({ client, row, many }: Trial): Promise<void> {
   });
   const all = `${formatCount(objects.length)} versions of one key`;
   await row(`ListObjectVersions of ${all}`, many(10), 1, async () => {
-    for (let marker = ""; ; ) {
+    for (let marker = ""; ;) {
       const { text } = await client.send("GET", `/versions?versions=${marker}`);
       if (!text.includes("<IsTruncated>true")) return;
       marker = `&key-marker=key&version-id-marker=${/<NextVersionIdMarker>([^<]+)/.exec(text)?.[1]}`;

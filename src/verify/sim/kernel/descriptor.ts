@@ -79,7 +79,7 @@ export class Descriptor {
     await kernel.attributes(inode);
     const pieces: Uint8Array[] = [];
     const end = (): number => Math.min(offset + sizeBytes, inode.stat.sizeBytes);
-    for (let at = offset; at < end(); ) {
+    for (let at = offset; at < end();) {
       const index = Math.floor(at / pageBytes);
       const reading = inode.pages.get(index) ?? this.#fetch(index, Math.ceil(end() / pageBytes));
       const page = await reading;
@@ -94,7 +94,7 @@ export class Descriptor {
   /** Reads from the start until a read returns nothing. */
   async readAll(): Promise<Buffer> {
     const pieces: Buffer[] = [];
-    for (let at = 0; ; ) {
+    for (let at = 0; ;) {
       const piece = await this.read(at, READ_PAGES * this.#kernel.pageBytes);
       if (piece.length === 0) return Buffer.concat(pieces);
       pieces.push(piece);

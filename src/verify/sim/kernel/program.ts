@@ -273,7 +273,7 @@ export class Program {
         return entries.at(-1)?.next;
       };
       try {
-        for (let next: number | undefined = 0; next !== undefined; ) {
+        for (let next: number | undefined = 0; next !== undefined;) {
           const offset: number = next;
           next = await directory.locked("shared", () => readFrom(offset));
         }

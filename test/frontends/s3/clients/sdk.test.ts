@@ -110,7 +110,7 @@ describe.each(LONG ? ["healthy", "failing"] : ["healthy"])("on a %s cluster", (s
       const wanted = names.filter((name) => name.startsWith(Prefix)).map((name) => cut(name, Prefix, Delimiter));
       for (const MaxKeys of [4, 1_000]) {
         const found: string[] = [];
-        for (let ContinuationToken: string | undefined, isMore = true; isMore; ) {
+        for (let ContinuationToken: string | undefined, isMore = true; isMore;) {
           const page = await s3.listObjectsV2({ Bucket: "names", Prefix, Delimiter, MaxKeys, ContinuationToken });
           const entries = [
             ...(page.Contents ?? []).map(({ Key }) => Key),

@@ -31,7 +31,7 @@ export async function startMinio(
   const stderr = process.env.QDFS_DEBUG ? "inherit" : "ignore";
   const child = Bun.spawn([program, "server", "--address", address, ...volumes], { env, stdout: "ignore", stderr });
   endWithThisProcess(child);
-  for (const deadlineMs = Date.now() + START_MS; ; ) {
+  for (const deadlineMs = Date.now() + START_MS; ;) {
     if (Date.now() > deadlineMs) {
       child.kill("SIGKILL");
       throw new Error("MinIO did not get ready. QDFS_DEBUG=1 shows its log");

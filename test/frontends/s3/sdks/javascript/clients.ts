@@ -28,10 +28,10 @@ function fromNpm(id: string, name: string, version: string, companions: Readonly
   };
 }
 
-const SDK_3_COMPANIONS = { "@aws-sdk/lib-storage": "3.1193.0", "@aws-sdk/s3-request-presigner": "3.1184.0" };
+const SDK_3_COMPANIONS = { "@aws-sdk/lib-storage": "3.1203.0", "@aws-sdk/s3-request-presigner": "3.1203.0" };
 
 export const JAVASCRIPT_CLIENTS: readonly Client[] = [
-  { ...fromNpm("aws-js-3", "@aws-sdk/client-s3", "3.1194.0", SDK_3_COMPANIONS), isOnShortList: true },
+  { ...fromNpm("aws-js-3", "@aws-sdk/client-s3", "3.1203.0", SDK_3_COMPANIONS), isOnShortList: true },
   fromNpm("aws-js-2", "aws-sdk", "2.1693.0"),
   { ...fromNpm("minio-js", "minio", "8.0.7"), isOnShortList: true },
   {
