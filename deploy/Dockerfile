@@ -1,6 +1,6 @@
 # From the top of the repository: docker build -f deploy/Dockerfile -t qdfs .
 # `npm run release` builds its image from this file, too, with its own executable in place of the first stage.
-ARG BUILD_IMAGE=node:20-bookworm
+ARG BUILD_IMAGE=node:26-bookworm
 ARG BASE_IMAGE=debian:bookworm-slim
 
 FROM ${BUILD_IMAGE} AS build

@@ -18,7 +18,7 @@ jobs:
       - uses: ./.github/actions/prepare
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
       - run: .github/as-root npm run test:release -- ${{ matrix.part }}
       - if: failure()
         uses: actions/upload-artifact@v4

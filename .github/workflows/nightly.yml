@@ -21,7 +21,7 @@ jobs:
       - uses: ./.github/actions/prepare
       - uses: actions/setup-node@v4
         with:
-          node-version: lts/*
+          node-version: 26
       - run: .github/as-root .ci/nightly
       - if: failure()
         uses: actions/upload-artifact@v4

@@ -37,7 +37,7 @@ jobs:
       - uses: ./.github/actions/prepare
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
       - run: npm run setup
       - run: .github/as-root npm run release
       - run: npm run release:check-image -- dist
@@ -62,7 +62,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
       # The dependencies are installed in a step that does not have the token.
       - run: npm run setup
       - uses: actions/download-artifact@v4

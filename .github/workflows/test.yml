@@ -21,7 +21,7 @@ jobs:
       - uses: ./.github/actions/prepare
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
       # As root, because tests install the programs that they lack, and mount small disks.
       - run: .github/as-root .ci/run --shard=${{ matrix.shard }}/${{ strategy.job-total }}
 
@@ -32,6 +32,6 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
       # As a new contributor runs it: without root, and without anything in HOME.
       - run: env -i "PATH=$PATH" "HOME=$(mktemp -d)" npm test

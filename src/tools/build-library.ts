@@ -16,12 +16,6 @@ const TARGET = join(DIST, "library");
 const ENTRY = "library";
 /** The entry point, and the sources of its types. */
 const TYPED = [ENTRY, "client/library-client", "client/types", "client/admin-types", "client/user-types", "core/base/errors"];
-/** Common built-in functions that Bun has and Node.js 20 lacks. Most tests run on Bun, and would not notice them. */
-const AFTER_NODE_20 = [
-  /\b(Map\.groupBy|Object\.groupBy|Array\.fromAsync|Promise\.withResolvers|Promise\.try|RegExp\.escape)\(/,
-  /\.(union|intersection|difference|isSubsetOf|isSupersetOf|isDisjointFrom)\(/,
-  /\.(keys|values|entries)\(\)\.(map|flatMap|filter|find|some|every|reduce|take|toArray)\(/,
-];
 
 /**
  * For Node.js, the bundler prefers CommonJS builds. It cannot drop the unused hashes from that of hash-wasm, and does not find
@@ -51,9 +45,6 @@ async function bundle(): Promise<void> {
     define: { __dirname: '"."' },
   });
   assert(metafile !== undefined, "the bundler lists its inputs");
-  const code = readFileSync(join(TARGET, `${ENTRY}.js`), "utf8");
-  const tooNew = AFTER_NODE_20.flatMap((pattern) => pattern.exec(code)?.[0] ?? []);
-  assert(tooNew.length === 0, `the library must run on Node.js 20, which lacks ${tooNew.join(", ")}`);
   writeFileSync(join(TARGET, "LICENSES"), formatLicenses(Object.keys(metafile.inputs)));
 }
 

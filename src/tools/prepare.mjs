@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 // Builds the npm package. npm runs this for `npm pack`, for `npm install` in a clone, and when it installs qdfs from a git URL.
-// Uses only plain Node >= 20, because nothing may be installed yet.
+// Uses only plain Node.js, because nothing may be installed yet.
 import { spawnSync } from "node:child_process";
 import { existsSync, lstatSync, mkdirSync, realpathSync, unlinkSync } from "node:fs";
 import { join } from "node:path";

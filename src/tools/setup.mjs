@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Makes node_modules match package-lock.json, and checks that Bun's binary runs. Uses only plain Node >= 20, because
+// Makes node_modules match package-lock.json, and checks that Bun's binary runs. Uses only plain Node.js, because
 // it runs before anything is installed. Prints nothing when there is nothing to do.
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -82,7 +82,7 @@ function isStamped() {
 }
 
 const [major = 0] = process.versions.node.split(".").map(Number);
-if (major < 20) fail(`Node.js 20 or newer is needed, this is ${process.version}`);
+if (major < 26) fail(`Node.js 26 or newer is needed, this is ${process.version}`);
 
 if (!(isStamped() && bunRuns())) {
   if (!isInstalled()) {

@@ -4,7 +4,7 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { bootstrapDebian } from "../../src/tools/release/image.ts";
 import { run } from "../../src/tools/run-command.ts";
-import { installConda, installDebian } from "../frontends/s3/sdks/installing.ts";
+import { installDebian } from "../frontends/s3/sdks/installing.ts";
 import { bash, RunningProcess } from "./shell.ts";
 import { commitSources } from "./user.ts";
 
@@ -17,18 +17,11 @@ export interface Step {
 const CACHE = join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "qdfs-runner");
 const HOME = "/home/runner";
 const WORKSPACE = `${HOME}/work/qdfs/qdfs`;
-const NODE_20 = "/opt/hostedtoolcache/node/20";
-const NEWER_NODE = "/opt/hostedtoolcache/node/24";
+const NODE = "/opt/hostedtoolcache/node";
 const MICROMAMBA = `${HOME}/micromamba-bin`;
 const CERTIFICATES = "/etc/ssl/certs/ca-certificates.crt";
-const PACKAGES = ["sudo", "git", "procps", "gpg"];
-const VARIABLES = [
-  `HOME=${HOME}`,
-  "CI=true",
-  `NODE_EXTRA_CA_CERTS=${CERTIFICATES}`,
-  "npm_config_audit=false",
-  "OPENSSL_CONF=/dev/null", // conda-forge's Node.js would look in the directory that it was copied from.
-];
+const PACKAGES = ["sudo", "git", "procps", "gpg", "libatomic1"]; // Node.js needs the last one.
+const VARIABLES = [`HOME=${HOME}`, "CI=true", `NODE_EXTRA_CA_CERTS=${CERTIFICATES}`, "npm_config_audit=false"];
 
 /** Plain files take the place of /proc/sys, so that no step changes a setting of this machine's kernel. */
 const ENTER = `cd "$1"; mkdir upper work root
@@ -77,12 +70,9 @@ export class HostedRunner {
     for (const file of ["/etc/hosts", "/etc/resolv.conf", CERTIFICATES]) copy(realpathSync(file), file);
     copy(findProgram("rustup"), `${HOME}/.cargo/bin/rustup`);
     copy(findProgram("micromamba"), `${MICROMAMBA}/micromamba`);
-    copy(findProgram("node"), `${NODE_20}/bin/node`);
-    copy(join(findProgram("npm"), "../.."), `${NODE_20}/lib/node_modules/npm`);
-    symlinkSync("../lib/node_modules/npm/bin/npm-cli.js", join(root, NODE_20, "bin/npm"));
-    const newerNode = join(CACHE, "nodejs-24");
-    if (!existsSync(join(newerNode, "bin/node"))) await installConda(newerNode, "nodejs=24");
-    copy(newerNode, NEWER_NODE);
+    copy(findProgram("node"), `${NODE}/bin/node`);
+    copy(join(findProgram("npm"), "../.."), `${NODE}/lib/node_modules/npm`);
+    symlinkSync("../lib/node_modules/npm/bin/npm-cli.js", join(root, NODE, "bin/npm"));
     commitSources(join(root, WORKSPACE));
     run(["chroot", root, ...bash(readFileSync(join(import.meta.dir, "runner-root.sh"), "utf8"))]);
     return new HostedRunner(scratch, root, `${HOME}/.cargo/bin:/usr/sbin:/usr/bin`);
@@ -102,7 +92,7 @@ export class HostedRunner {
     const addPath = (bin: string): HostedRunner => new HostedRunner(this.#scratch, this.#layers, `${bin}:${this.#path}`);
     switch (step.uses?.split("@")[0]) {
       case "actions/setup-node":
-        return addPath(`${step.with?.["node-version"] === 20 ? NODE_20 : NEWER_NODE}/bin`);
+        return addPath(`${NODE}/bin`);
       case "mamba-org/setup-micromamba":
         return addPath(MICROMAMBA);
       case "actions/checkout":

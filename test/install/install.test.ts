@@ -78,7 +78,7 @@ const release = once(async () => {
 
 /** The root file system of a server with Debian and systemd. It is kept with the tools, for the next run. */
 const debian = once(async () => {
-  const packages = ["systemd-sysv", "git", "curl", "zsh"];
+  const packages = ["systemd-sysv", "git", "curl", "zsh", "libatomic1"]; // Node.js needs the last one.
   const tar = join(tools, `../debian-${packages.join("-")}.tar`);
   if (!existsSync(tar)) {
     bootstrapDebian(`${tar}.new.tar`, packages);

@@ -1,4 +1,4 @@
-/** The npm package and the image need this build, and it refuses functions that Node.js 20 lacks. */
+/** The npm package and the image need this build. */
 import { expect, test } from "bun:test";
 import { ROOT } from "../../src/tools/repository.ts";
 import { run } from "../../src/tools/run-command.ts";

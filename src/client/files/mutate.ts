@@ -16,7 +16,6 @@ import {
   QdfsError,
   withDetails,
 } from "../../core/base/errors.ts";
-import { groupBy } from "../../core/base/group-by.ts";
 import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { typedName } from "../../core/base/path.ts";
 import { shellCommand } from "../../core/base/shell.ts";
@@ -419,7 +418,7 @@ class Mutating {
 
   #unknown(why: string): QdfsError {
     const { path } = this.#mutation;
-    const byCause = groupBy([...this.#causes], ([, cause]) => cause);
+    const byCause = Map.groupBy([...this.#causes], ([, cause]) => cause);
     const causes = [...byCause].map(([cause, some]) => `${some.map(([node]) => nodeName(node)).join(", ")}: ${cause}`);
     for (const node of this.#pendingAt) causes.push(`${nodeName(node)}: no answer yet`);
     const id = this.#operation.random;

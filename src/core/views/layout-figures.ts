@@ -3,7 +3,6 @@
  * DataNodes that share one also share its space and its failure. Pure.
  */
 import { sum } from "../base/arithmetic.ts";
-import { groupBy } from "../base/group-by.ts";
 import type { NodeNumber } from "../base/ids.ts";
 import { type Code, shardHoldersOf } from "../cluster/capacity/storage.ts";
 import { fittingCode } from "../cluster/capacity/storage-plan.ts";
@@ -49,7 +48,7 @@ export function layoutOf(map: ClusterMap, status: Reports): Layout | undefined {
   );
   const staying = reports.filter(({ node }) => members.has(node.number));
   if (map.partitions.length === 0 || staying.length < Math.max(members.size, map.policy.n)) return undefined;
-  const disks = [...groupBy(staying, diskOf).values()];
+  const disks = [...Map.groupBy(staying, diskOf).values()];
   const byMap = dataTolerance(map, reports);
   const spareShards = fewestSpareShards(status);
   // A disk has at least one DataNode, so no more disks may fail than `qdfs status` allows DataNodes to.
@@ -91,7 +90,7 @@ function dataTolerance(map: ClusterMap, reports: readonly NodeStatus[]): Record<
   const disks = new Map(reports.map((report) => [report.node.number, diskOf(report)]));
   const tolerated = (nodes: readonly NodeNumber[], needed: number): number => {
     const used = nodes.flatMap((node) => disks.get(node) ?? []);
-    const counts = [...groupBy(used, (disk) => disk).values()].map(({ length }) => length);
+    const counts = [...Map.groupBy(used, (disk) => disk).values()].map(({ length }) => length);
     return toleratedFailures(counts, needed);
   };
   const { storage, partitions } = map;
@@ -117,7 +116,9 @@ function superNodeTolerance(map: ClusterMap, { supernodes = [] }: Reports, disks
   const up = superNodesOf(map).filter(({ number }) => supernodes.every((one) => one.number !== number || one.up));
   const tolerated = votersOf(map).map((voters) => {
     const voting = up.filter(({ number }) => voters.includes(number));
-    const counts = [...groupBy(voting, ({ address }) => hostOf(address))].flatMap(([host, { length }]) => countsOn(host, length));
+    const counts = [...Map.groupBy(voting, ({ address }) => hostOf(address))].flatMap(([host, { length }]) =>
+      countsOn(host, length),
+    );
     return toleratedFailures(counts, Math.floor(voters.length / 2) + 1);
   });
   return Math.min(...tolerated);

@@ -2,7 +2,6 @@
  * Imaginary callers that stand for those who can sign in through a provider, for reports about access. Nobody knows these people
  * in advance, so there is one caller for each way in which a token selects policies. Pure.
  */
-import { groupBy } from "../../core/base/group-by.ts";
 import { ANY_CLAIMS, type ClaimSource } from "./policy/claims.ts";
 import { listOf, type Statement } from "./policy/parse.ts";
 import { type KnownUser, UserDirectory } from "./user-directory.ts";
@@ -56,7 +55,7 @@ function selectionsOf(all: Users, { policyClaim, grants }: ProviderRules): reado
   const having = (claim: string, value: string): string => `tokens whose ${claim} has ${JSON.stringify(value)}`;
   const byClaim =
     policyClaim === undefined ? [] : allPolicies(all).map(({ name }) => ({ claim: policyClaim, value: name, policy: name }));
-  const groups = [...groupBy([...grants, ...byClaim], ({ claim, value }) => having(claim, value))];
+  const groups = [...Map.groupBy([...grants, ...byClaim], ({ claim, value }) => having(claim, value))];
   return [
     { selection: ALL_TOKENS, policies: [] },
     ...groups.map(([selection, group]) => ({

@@ -1,6 +1,6 @@
 /**
  * Sessions over WebSocket, between our own processes. A batch is one binary message. If the server refuses the session, it
- * says why in a text message. Node.js uses gRPC (grpc/session.ts).
+ * says why in a text message. Where its WebSocket is not enough, Node.js uses gRPC (grpc/session.ts).
  */
 import { detailsOf } from "../../../core/base/error-details.ts";
 import { isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
@@ -73,18 +73,14 @@ async function open(link: Link, events: WireEvents, runtime: Runtime, signal: Ab
   });
 }
 
-/**
- * Connects to the server at `address`. Uses gRPC on Node.js: version 20 has no WebSocket, and later
- * ones have none that accepts a CA.
- */
+/** Connects to the server at `address`. Uses gRPC on Node.js if the link needs headers or a CA, which its WebSocket does not take. */
 async function connect(address: string, events: WireEvents, signal: AbortSignal, options: Options): Promise<Wire> {
   let link: Link;
   try {
     const found = await findLink(address, signal, options.credentials);
     if (found === undefined) throw new QdfsError("NODE_UNREACHABLE", "it does not speak HTTP", { address });
     link = found;
-    const hasWebSocket = typeof WebSocket !== "undefined" && (typeof Bun !== "undefined" || !hasHeaders(link));
-    if (hasWebSocket) return await open(link, events, options.runtime, signal);
+    if (typeof Bun !== "undefined" || !hasHeaders(link)) return await open(link, events, options.runtime, signal);
   } catch (error) {
     // Another user has taken the port of a stopped DataNode, so the other replicas must serve.
     if (detailsOf(error, "ACCESS_DENIED").isOtherUser) throw new QdfsError("NODE_UNREACHABLE", messageOf(error), { address });

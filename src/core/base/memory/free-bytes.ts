@@ -11,8 +11,7 @@ export function lendBytes(view: Uint8Array, giveBack: () => void): Uint8Array {
 /**
  * Frees the memory of bytes that were received and are no longer needed. They must not be read afterwards. The allocator then
  * uses the same pages for the next ones. Left to the garbage collector, they would go back to the system, and faulting them in
- * again costs more than receiving the bytes. Does nothing to a part of a larger buffer. On Node.js 20, it leaves
- * the memory to the garbage collector.
+ * again costs more than receiving the bytes. Does nothing to a part of a larger buffer.
  */
 export function freeBytes(bytes: Uint8Array): void {
   const { buffer, length } = bytes;
@@ -20,5 +19,5 @@ export function freeBytes(bytes: Uint8Array): void {
   if (giveBack !== undefined) {
     loans.set(bytes, RETURNED);
     giveBack();
-  } else if (length > 0 && length === buffer.byteLength && buffer instanceof ArrayBuffer) buffer.transfer?.(0);
+  } else if (length > 0 && length === buffer.byteLength && buffer instanceof ArrayBuffer) buffer.transfer(0);
 }

@@ -5,7 +5,6 @@
  */
 
 import { sumBy } from "../../base/arithmetic.ts";
-import { groupBy } from "../../base/group-by.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { formatSize } from "../../base/units.ts";
 import { type ClusterMap, NodeState, type NodeStatus, Standing } from "../../wire/generated/messages.ts";
@@ -221,7 +220,7 @@ function exceeding(
 
 /** Groups the DataNodes that share a file system, or seem to: they have the same free space, and their data fits on one disk. */
 function byDisk(reports: readonly DiskReport[]): readonly (readonly DiskReport[])[] {
-  const alike = groupBy(reports, ({ node, capacityBytes }) => `${node.hostId || node.number} ${capacityBytes}`);
+  const alike = Map.groupBy(reports, ({ node, capacityBytes }) => `${node.hostId || node.number} ${capacityBytes}`);
   return [...alike.values()].flatMap((group) => {
     if (new Set(group.map((report) => fileSystemOf(report) ?? report.node.number)).size === 1) return [group];
     const free = group.map(({ freeBytes }) => freeBytes);
@@ -235,6 +234,6 @@ function byDisk(reports: readonly DiskReport[]): readonly (readonly DiskReport[]
 
 /** Returns a function that says how often a DataNode is in the list. */
 function counter(numbers: readonly NodeNumber[]): (report: DiskReport) => number {
-  const groups = groupBy(numbers, (number) => number);
+  const groups = Map.groupBy(numbers, (number) => number);
   return ({ node }) => groups.get(node.number)?.length ?? 0;
 }

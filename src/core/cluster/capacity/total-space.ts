@@ -1,6 +1,5 @@
 /** How much DataNodes hold and can hold, alone and together. Pure. */
 import { sumBy } from "../../base/arithmetic.ts";
-import { groupBy } from "../../base/group-by.ts";
 import { FREE_BYTES_MIN } from "../../limits.ts";
 import type { NodeStatus } from "../../wire/generated/messages.ts";
 
@@ -48,7 +47,7 @@ export function fileSystemOf({ node, fileSystem }: Pick<NodeStatus, "node" | "fi
 }
 
 export function byFileSystem(nodes: readonly SpaceReport[]): readonly (readonly SpaceReport[])[] {
-  return [...groupBy(nodes, (status) => fileSystemOf(status) ?? status.node.number).values()];
+  return [...Map.groupBy(nodes, (status) => fileSystemOf(status) ?? status.node.number).values()];
 }
 
 function sizeOf(disk: readonly SpaceReport[]): number {

@@ -3,7 +3,6 @@
  * better (P26, P34). The evidence is incarnations and commit counts, never timestamps. Pure.
  */
 
-import { groupBy } from "../../base/group-by.ts";
 import type { NodeNumber } from "../../base/ids.ts";
 import type { ClusterMap, HeardDisk } from "../../wire/generated/messages.ts";
 import { validateLineage } from "./lineage.ts";
@@ -42,7 +41,7 @@ export function forkAmong(newest: ClusterMap, nodes: readonly NodeHistory[]): Fo
   const maps = [newest, ...current.map(({ map }) => map)];
   const rivalsOf = ({ map }: NodeHistory): readonly ClusterMap[] => maps.filter((other) => areForked(map, other));
   const records = current.flatMap(({ heard }) => heard);
-  const byNode = groupBy(records, ({ node }) => node);
+  const byNode = Map.groupBy(records, ({ node }) => node);
   const against = (record: HeardDisk): readonly HeardDisk[] =>
     byNode.get(record.node)?.filter((other) => contradict(record, other)) ?? [];
   const disputed = records.filter((record) => against(record).length > 0);

@@ -1,7 +1,6 @@
 /** Which machines' clocks count for the cluster time, and when they agree (P59). Pure. */
 
 import { majorityOf } from "../../base/arithmetic.ts";
-import { groupBy } from "../../base/group-by.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { CLOCK_AGREEMENT_MS, CLOCK_OFF_MS_MAX } from "../../limits.ts";
 import { type ClockReport, ClockState, type ClusterMap, type Node, NodeState } from "../../wire/generated/messages.ts";
@@ -24,7 +23,7 @@ export function machineOf({ number, hostId }: Pick<Node, "number" | "hostId">): 
 
 /** The DataNodes whose clocks count, by machine. */
 export function machinesOf({ nodes }: Pick<ClusterMap, "nodes">): Map<string, Node[]> {
-  return groupBy(
+  return Map.groupBy(
     nodes.filter((node) => !isGone(node)),
     machineOf,
   );

@@ -3,7 +3,6 @@
  * the gateways, and knows nothing about why the states differ. Pure.
  */
 import { sleep } from "../../../core/base/concurrency/sleep.ts";
-import { groupBy } from "../../../core/base/group-by.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { NO_REACH, reachesAnything } from "../../../core/views/reach.ts";
 import type { Principal } from "../bucket-access.ts";
@@ -157,7 +156,7 @@ class Comparison {
   }
 
   async #examineWithdrawals(): Promise<void> {
-    const holders = groupBy(this.#after.holders.values(), ({ principal }) => `${principal.kind} ${principal.name}`);
+    const holders = Map.groupBy(this.#after.holders.values(), ({ principal }) => `${principal.kind} ${principal.name}`);
     const lists = new Map<Holder, readonly Principal[]>();
     for (const { kind, name, bucket, prefix } of this.#options.withdrawn ?? []) {
       const members = this.#before.state.users.groups.get(name)?.members ?? [];

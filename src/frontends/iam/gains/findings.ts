@@ -1,5 +1,4 @@
 /** Collects effects for callers and buckets, and merges them into few findings. Pure. */
-import { groupBy } from "../../../core/base/group-by.ts";
 import { NO_REACH, reachesAnything } from "../../../core/views/reach.ts";
 import type { Principal } from "../bucket-access.ts";
 import type { AccessEffect, AccessFinding } from "./report.ts";
@@ -39,7 +38,7 @@ export class Findings {
     const findings = [...this.#rows.values()]
       .flatMap((rows) => [...rows.values()])
       .map(({ who, effect, buckets }) => ({ who, buckets: [...buckets].sort(), ...effect }));
-    return [...groupBy(findings, (one) => JSON.stringify({ ...one, who: rankOf(one) })).values()]
+    return [...Map.groupBy(findings, (one) => JSON.stringify({ ...one, who: rankOf(one) })).values()]
       .flatMap((same) => (same[0] ? { ...same[0], who: same.flatMap(({ who }) => who) } : []))
       .sort((a, b) => rankOf(a) - rankOf(b));
   }

@@ -1,5 +1,4 @@
 /** The result of compare.ts, which is also its JSON form, and the words for it. Pure. */
-import { groupBy } from "../../../core/base/group-by.ts";
 import { andList, oneLine } from "../../../core/base/text.ts";
 import { formatCount, formatMany } from "../../../core/base/units.ts";
 import { formatReach, type Reach } from "../../../core/views/reach.ts";
@@ -69,7 +68,7 @@ function describeFinding(finding: AccessFinding, [singular, plural, doubtful]: V
 
 function nameCallers(who: readonly Principal[]): string {
   const nameOf = ({ name, selection }: Principal): string => (selection ? `${name} (${selection})` : name);
-  const kinds = [...groupBy(who, ({ kind }) => kind)];
+  const kinds = [...Map.groupBy(who, ({ kind }) => kind)];
   return andList(kinds.map(([kind, all]) => (kind === "everybody" ? kind : nameAll(kind.replace("-", " "), all.map(nameOf)))));
 }
 

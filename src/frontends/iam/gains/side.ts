@@ -2,7 +2,6 @@
  * One of the two states of a comparison, indexed so that the authorizer need not be asked about every caller in every bucket. A
  * signature is a text that is equal only if everything that the authorizer reads is. Pure.
  */
-import { groupBy } from "../../../core/base/group-by.ts";
 import { isUsersAccount } from "../../../core/cluster/accounts.ts";
 import { hasExpired } from "../access-keys.ts";
 import { type Principal, type Subject, subjectsUnder, userSubjects } from "../bucket-access.ts";
@@ -44,7 +43,7 @@ export class Side {
     const buckets = [...state.buckets];
     const all = buckets.flatMap(([bucket, { policy }]) => policy?.statements.map((one) => ({ ...one, bucket })) ?? []);
     const named = all.flatMap(({ principals, bucket }) => [...principals].map((name) => ({ name, bucket })));
-    this.#bucketsByPrincipal = groupBy(named, ({ name }) => name);
+    this.#bucketsByPrincipal = Map.groupBy(named, ({ name }) => name);
     this.#usesNames = all.some(usesName);
     this.#openToKeys = buckets.flatMap(([name, { settings, policy }]) => {
       const isPublic = settings.publicRead || settings.publicGrants !== undefined;

@@ -2,7 +2,6 @@
 import { createHash } from "node:crypto";
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 import * as v from "valibot";
-import { groupBy } from "../../../core/base/group-by.ts";
 import { parseJson } from "../../../core/base/json.ts";
 import type { Users } from "../users/model.ts";
 import { allPolicies } from "../users/named-policies.ts";
@@ -60,7 +59,7 @@ function packed(signIn: SignIn): string {
 /** Finds the policies of a token that has only their digests. A digest that fits no policy, or several, yields an empty name. */
 export function withPolicyNames({ policyDigests, ...signIn }: SignIn, users: Users): SignIn {
   if (policyDigests === undefined) return signIn;
-  const named = byDigest.get(users) ?? groupBy(allPolicies(users), ({ name }) => digestOf(name));
+  const named = byDigest.get(users) ?? Map.groupBy(allPolicies(users), ({ name }) => digestOf(name));
   byDigest.set(users, named);
   const found = policyDigests.map((digest) => named.get(digest) ?? []);
   return { ...signIn, policies: found.map(([one, other]) => (one === undefined || other !== undefined ? "" : one.name)) };

@@ -3,7 +3,6 @@
  * from the policies. A condition is assumed to hold for some requests and to fail for others. Pure.
  */
 import { isDeepStrictEqual } from "node:util";
-import { groupBy } from "../../../core/base/group-by.ts";
 import { ACTIONS, type Action, isOfObjects, OF_VERSION } from "./actions.ts";
 import { coversResource } from "./decide.ts";
 import { listOf, type Statement, type StatementSource } from "./parse.ts";
@@ -143,7 +142,7 @@ function samplesOf(statements: readonly Statement[]): Record<"buckets" | "object
 
 /** The Allow statements that restore what was lost. */
 export function restoringStatements(losses: readonly Loss[]): readonly StatementSource[] {
-  const groups = groupBy(
+  const groups = Map.groupBy(
     losses.filter(({ statement }) => isAllow(statement)),
     (loss) => JSON.stringify(scopeOf(loss)),
   );

@@ -1,7 +1,6 @@
 /** Names the users, service accounts and bucket policies that get less here than on MinIO, and says how to restore it. Pure. */
 
 import type { NarrowedRights } from "../../../client/user-types.ts";
-import { groupBy } from "../../../core/base/group-by.ts";
 import { ACTIONS, POLICY_CHANGES } from "../policy/actions.ts";
 import { FOR_SOME_CLAIMS } from "../policy/claim-binding.ts";
 import { ANY_CLAIMS, type ClaimSource, NO_CLAIMS } from "../policy/claims.ts";
@@ -27,7 +26,7 @@ interface Comparison {
 /** `all` must have passed `mergeUsers`, which leaves out the policies that cannot be parsed. */
 export function narrowedUsers(all: Users): readonly NarrowedRights[] {
   const memberships = membershipsOf(all);
-  const keysByUser = groupBy(all.serviceAccounts.values(), ({ user }) => user);
+  const keysByUser = Map.groupBy(all.serviceAccounts.values(), ({ user }) => user);
   const compare = cachedComparison(all);
   return [...all.users.values()].flatMap(({ name: user, policies }) => {
     const ofGroups = (memberships.get(user) ?? []).flatMap((group) => all.groups.get(group)?.policies ?? []);

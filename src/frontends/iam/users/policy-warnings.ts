@@ -1,6 +1,5 @@
 /** The warnings about the policies of users, groups and service accounts. Pure. */
 
-import { groupBy } from "../../../core/base/group-by.ts";
 import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
 import { reviewWarnings } from "../policy/unreviewed.ts";
 import { parseUserPolicy } from "../policy/user-dialect.ts";
@@ -54,6 +53,6 @@ function indexByPolicy({ users, groups }: Users): (policy: string) => readonly s
     ...[...groups.values()].sort(byName),
   ];
   const attachments = holders.flatMap(({ policies, members }) => policies.map((policy) => ({ policy, members })));
-  const index = groupBy(attachments, ({ policy }) => policy);
+  const index = Map.groupBy(attachments, ({ policy }) => policy);
   return (policy) => [...new Set(index.get(policy)?.flatMap(({ members }) => members))];
 }

@@ -23,7 +23,7 @@ export const CPP_CLIENTS: readonly Client[] = [
         if (!Bun.which("g++")) await installDebian("g++");
         await installConda(sdk, newest ? "aws-sdk-cpp" : `aws-sdk-cpp=${VERSION}`);
         const paths = [`-I${sdk}/include`, `-L${sdk}/lib`, `-Wl,-rpath,${sdk}/lib`];
-        await output(["g++", "-std=c++17", SOURCE, "-o", program, ...paths, ...LIBRARIES]);
+        await output(["g++", "-std=c++23", SOURCE, "-o", program, ...paths, ...LIBRARIES]);
       });
       return { command: [program], version: condaVersion(sdk, "aws-sdk-cpp") };
     },

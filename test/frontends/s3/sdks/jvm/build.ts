@@ -52,7 +52,7 @@ export async function build(project: Project, cache: string, newest: boolean): P
     if (inKotlin.length === 0) return;
     const compiler = await fetchJars(join(home, "compiler"), [KOTLIN_COMPILER], newest);
     const kotlinc = ["java", ...SHORT_RUN, "-cp", compiler.join(":"), "org.jetbrains.kotlin.cli.jvm.K2JVMCompiler"];
-    await output([...kotlinc, "-no-stdlib", "-nowarn", "-jvm-target", "17", ...classPath, "-d", classes, ...inKotlin]);
+    await output([...kotlinc, "-no-stdlib", "-nowarn", "-jvm-target", "25", ...classPath, "-d", classes, ...inKotlin]);
   });
   const artifact = project.libraries[0].split(":")[1];
   const version = new RegExp(`/${artifact}-(\\d[^/]*)\\.jar$`, "m").exec(jars.join("\n"))?.[1];
