@@ -1,6 +1,6 @@
 /** The bodies and parameters of MinIO's admin API. */
 import { expect } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { decodeUsers, encodeUsers } from "../../src/frontends/iam/users/encoding.ts";
 import { adminRefusal } from "../../src/frontends/s3/admin/admin-error.ts";
 import { ROUTES } from "../../src/frontends/s3/admin/routes.ts";

@@ -1,7 +1,7 @@
 /** The prefetcher's parser of database pages. SQLite writes the intact files. */
 import { Database } from "bun:sqlite";
 import { expect } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type Walk, walkToKey, walkToRow } from "../../src/adapters/storage/sqlite/btree-walk.ts";
 import { fuzzing } from "./fuzz.ts";
 

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { VERBS } from "../../src/cli/entry/verbs.ts";
 import { arrange, valueFlagsOf } from "../../src/cli/parsing/arguments.ts";
 import { definitionsOf, lastWordOf, runnablesOf } from "../../src/cli/parsing/subcommands.ts";

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect } from "bun:test";
 import { createPrivateKey } from "node:crypto";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { realRuntime } from "../../src/adapters/runtime/runtime.ts";
 import { seededRandom } from "../../src/adapters/runtime/seeded-random.ts";

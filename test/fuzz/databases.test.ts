@@ -2,7 +2,7 @@
 import { describe, expect } from "bun:test";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { NODE_MIGRATIONS } from "../../src/adapters/storage/datanode/node-schema.ts";
 import { SqliteNodeStore } from "../../src/adapters/storage/datanode/node-store.ts";
 import { Database, type SqlValue } from "../../src/adapters/storage/sqlite/sqlite.ts";

@@ -2,7 +2,7 @@
 import { describe, expect } from "bun:test";
 import { lstatSync, mkdirSync, readdirSync, readFileSync, readlinkSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { openDataDir } from "../../src/adapters/storage/data-dir.ts";
 import { readIdentity, writeIdentity } from "../../src/adapters/storage/files/identity.ts";
 import { defaultCacheDir, FileMapCache } from "../../src/client/cluster/map-cache-files.ts";

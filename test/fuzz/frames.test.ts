@@ -1,7 +1,7 @@
 /** Every decoder of wire messages and of stored data returns a value or fails with BAD_REQUEST. */
 
 import { describe, expect } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import protobuf from "protobufjs";
 import { answerSizeBytes, requestSizeBytes } from "../../src/adapters/transport/session/batch-size.ts";
 import { isErrorCode, QdfsError } from "../../src/core/base/errors.ts";

@@ -3,7 +3,7 @@
  * before that.
  */
 import { beforeAll, describe, expect } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { headCodec } from "../../src/core/wire/codec.ts";
 import { type AnswerBody, type Held, Want } from "../../src/core/wire/generated/messages.ts";

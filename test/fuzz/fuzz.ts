@@ -5,7 +5,7 @@
  */
 import { expect, test } from "bun:test";
 import { relative, resolve } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { codeOf, type ErrorCode } from "../../src/core/base/errors.ts";
 import { LONG } from "../support/long.ts";
 import { SEARCH, SEED } from "../support/seed.ts";
@@ -45,7 +45,7 @@ export function fuzzing(file: string) {
       async () => {
         const seed = numberIn(process.env.QDFS_FUZZ_SEED) ?? Bun.hash.xxHash32(name, SEED - 1) | 0;
         const path = process.env.QDFS_FUZZ_PATH;
-        const property = fc.asyncProperty(values, async (value) => {
+        const property = fc.property(values, async (value) => {
           const [startedMs, startedCpuMs] = [performance.now(), cpuMs()];
           await check(value);
           const tookMs = performance.now() - startedMs;
@@ -53,14 +53,15 @@ export function fuzzing(file: string) {
           if (tookCpuMs > cpuMsMax) throw new Error(`one case took ${Math.round(tookCpuMs)} ms of processor time`);
           if (tookMs > CASE_MS_MAX) throw new Error(`one case took ${Math.round(tookMs)} ms`);
         });
-        const timed = { numRuns: Number.MAX_SAFE_INTEGER, interruptAfterTimeLimit: 1_000 * (SECONDS ?? 0) };
-        const amount = SECONDS ? timed : { numRuns: LONG ? runs : Math.ceil(runs / 10) };
-        const details = await fc.check(property, { seed, ...amount, ...(path === undefined ? {} : { path }) });
-        if (SECONDS) console.info(`${details.numRuns} cases: ${name}`);
-        if (!details.failed) return;
-        const { seed: failed, counterexamplePath, errorInstance } = details;
-        const report = fc.defaultReportMessage(details);
-        throw new Error(`${report}\n\n${errorInstance}\n\nreplay: ${replay(file, name, failed, counterexamplePath)}`);
+        const report: fc.Plugin<[T]> = () => ({
+          onAllRunsComplete({ failed, numRuns, counterexamplePath }) {
+            if (SECONDS) console.info(`${numRuns} cases: ${name}`);
+            if (failed) console.error(`replay: ${replay(file, name, seed, counterexamplePath)}`);
+          },
+        });
+        const numRuns = SECONDS ? Number.MAX_SAFE_INTEGER : LONG ? runs : Math.ceil(runs / 10);
+        const plugins = SECONDS ? [report, fc.interruptAfterTimeLimit(1_000 * SECONDS)] : [report];
+        await fc.assert(property, { seed, numRuns, path, plugins });
       },
       24 * 3_600_000,
     );

@@ -1,7 +1,7 @@
 /** The bulk plane: a real listener that gets any bytes, and a client that gets any answer. */
 import { afterAll, describe, expect } from "bun:test";
 import { connect, createServer, type Socket } from "node:net";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { realRuntime } from "../../src/adapters/runtime/runtime.ts";
 import { HttpBulkClient } from "../../src/adapters/transport/http/bulk-client.ts";
 import { chunkTarget, parseChunkPath } from "../../src/adapters/transport/http/bulk-wire.ts";

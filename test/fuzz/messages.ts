@@ -1,5 +1,5 @@
 /** Messages of qdfs.v1 as strangers may send them: with any fields and any values, or valid encodings with damaged bytes. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import protobuf from "protobufjs";
 import clusterText from "../../proto/qdfs/v1/cluster.proto" with { type: "text" };
 import filesText from "../../proto/qdfs/v1/files.proto" with { type: "text" };

@@ -1,6 +1,6 @@
 /** The decoders for MinIO's compressed and encrypted content either return the original bytes, or report damage. */
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { decryptDare, decryptDareValue } from "../../src/host/minio/dare.ts";
 import { decompressBlock } from "../../src/host/minio/s2.ts";
 import { decodePart } from "../../src/host/minio/transform.ts";

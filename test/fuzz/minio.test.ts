@@ -1,7 +1,7 @@
 /** The reader of MinIO's files, with damaged and with hostile input. It refuses with a reason, or returns the right content. */
 import { expect } from "bun:test";
 import { encode } from "@msgpack/msgpack";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseBucketRecord } from "../../src/host/minio/bucket-record.ts";
 import { inlineContent } from "../../src/host/minio/content.ts";
 import { checkServerConfig } from "../../src/host/minio/server-config.ts";

@@ -3,7 +3,7 @@
  * unchanged.
  */
 import { describe, expect } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Client } from "../../src/client/client.ts";
 import type { PutOptions, ReadOptions, ReadResult } from "../../src/client/types.ts";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";

@@ -1,6 +1,6 @@
 /** HTTP requests as any program may write them, byte for byte. */
 import type { Socket } from "node:net";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { anyText, changed } from "./texts.ts";
 
 /** When a server has said nothing for so long, it waits for the rest of a request that has no end. */

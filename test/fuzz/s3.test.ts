@@ -1,6 +1,6 @@
 /** What S3 clients send: each part is read, or refused with an S3 error, and quickly. */
 import { describe } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseXml } from "../../src/frontends/s3-protocol/parse-xml.ts";
 import { payloadOf } from "../../src/frontends/s3-protocol/payload.ts";
 import { parsePostForm } from "../../src/frontends/s3-protocol/post-form.ts";

@@ -1,7 +1,7 @@
 /** The page reader of `qdfs salvage`. SQLite writes the intact file. */
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { pagesOf } from "../../src/adapters/storage/pages/pages.ts";
 import { PageScan } from "../../src/adapters/storage/salvage/page-scan.ts";
 import { fuzzing } from "./fuzz.ts";

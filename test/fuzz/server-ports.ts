@@ -7,7 +7,7 @@
 import { describe, expect } from "bun:test";
 import { generateKeyPairSync } from "node:crypto";
 import { type ClientHttp2Session, connect as connectHttp2, type OutgoingHttpHeaders } from "node:http2";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { withLevel } from "../../src/adapters/transport/level-path.ts";
 import { keyIdOf } from "../../src/core/access/keys.ts";
 import { fuzzing } from "./fuzz.ts";

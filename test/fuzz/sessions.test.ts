@@ -1,7 +1,7 @@
 /** Both ends of a session, and the logic behind each, against a peer that sends anything. */
 
 import { beforeAll, describe, expect } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { BatchedSession } from "../../src/adapters/transport/session/batched-session.ts";
 import { SessionBudget } from "../../src/adapters/transport/session/budget.ts";

@@ -2,7 +2,7 @@
  * Disks hold damaged heads. Every operation on such a file still ends with a result or an error code, and other files are served.
  */
 import { describe, expect } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Client } from "../../src/client/client.ts";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { headCodec } from "../../src/core/wire/codec.ts";

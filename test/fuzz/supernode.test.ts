@@ -3,7 +3,7 @@ import { afterAll, describe, expect } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { SqliteCatalogueStore } from "../../src/adapters/storage/supernode/catalogue-store.ts";
 import { calledApi, servedMethods } from "../../src/adapters/transport/control-methods.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";

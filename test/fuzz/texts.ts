@@ -1,5 +1,5 @@
 /** Texts that people and programs may enter wherever a text is read. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 /** Characters that confuse parsers. */
 const NASTY = [

@@ -1,6 +1,6 @@
 /** The S3 endpoint and the page: other people's programs and browsers talk to them, and whoever else reaches them. */
 import { describe, expect } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { CALLS } from "../../src/frontends/console/calls.ts";
 import { S3Caller } from "../support/s3-caller.ts";
 import { fuzzing } from "./fuzz.ts";

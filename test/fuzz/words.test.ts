@@ -1,7 +1,7 @@
 /** Paths, quantities, addresses, quorums, and everything else that is a single word on a command line. */
 import { describe, expect } from "bun:test";
 import { relative } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseConsistency, parseRange } from "../../src/cli/flags/options.ts";
 import { parseVersionCondition } from "../../src/cli/flags/version-condition.ts";
 import { parseTarget } from "../../src/cli/locations/targets.ts";

@@ -3,7 +3,7 @@
  * fit its source. Instead of a name, the variable may hold a mistake as JSON.
  */
 import { readFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { edited } from "./edited.ts";
 import { HARMLESS, PLANTED_BUGS } from "./planted-bugs.ts";
 import { UNIT_TEST_BUGS } from "./planted-unit-test-bugs.ts";
@@ -16,7 +16,7 @@ if (bug === undefined) throw new Error(`unknown planted bug ${JSON.stringify(nam
 const files = edited(bug);
 
 // The report of a failed property must show whether an expectation has failed, or something else.
-fc.configureGlobal({ ...fc.readConfigureGlobal(), includeErrorInReport: true });
+fc.installGlobalPlugin(fc.defaultReporter({ includeErrorInReport: true }));
 
 Bun.plugin({
   name: "plant",

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { MemoryCatalogueStore } from "../../src/adapters/storage/memory/memory-super-store.ts";
 import { WATCH_WAIT_MS } from "../../src/core/limits.ts";
@@ -207,7 +207,7 @@ test("whatever is listed, erased, read and read again, every version is told, or
     [3, 2],
     [7, 2],
   ]; // and listed once
-  await fc.assert(fc.asyncProperty(fc.array(step, { maxLength: 80 }), run), {
+  await fc.assert(fc.property(fc.array(step, { maxLength: 80 }), run), {
     numRuns: LONG ? 3_000 : 500,
     examples: [[deletedTwice]],
   });

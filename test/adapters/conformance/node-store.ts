@@ -1,7 +1,7 @@
 /** What every NodeStore must do. The implementations on SQLite and in memory pass the same suite. */
 
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   type AcceptWrite,
   BEFORE_ALL_ROWS,
@@ -329,7 +329,7 @@ export function nodeStoreConformance(name: string, open: () => OpenNodeStore): v
 
     test("any sequence of commits gives the same result as a naive model, before and after a restart", async () => {
       await fc.assert(
-        fc.asyncProperty(fc.array(commitArbitrary, { maxLength: 25 }), (commits) =>
+        fc.property(fc.array(commitArbitrary, { maxLength: 25 }), (commits) =>
           using(async ({ store, reopen }) => {
             const model: ModelRow[] = [];
             for (const commit of commits) {

@@ -1,6 +1,6 @@
 /** What every MapStore and every CatalogueStore must do. The implementations on SQLite and in memory pass the same suites. */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { MemoryCatalogueStore } from "../../../src/adapters/storage/memory/memory-super-store.ts";
 import { EVENTS_KEPT_MAX } from "../../../src/core/limits.ts";
 import type {

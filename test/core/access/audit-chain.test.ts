@@ -1,7 +1,7 @@
 /** The chain of an audit log. Whoever changes a line is found, unless they change all hashes, here and elsewhere. */
 
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   Anchors,
   anchorLine,
@@ -53,8 +53,8 @@ const batches = fc.array(fc.array(fc.string({ unit: codePoint }), { minLength: 1
 });
 
 describe("an audit log", () => {
-  test("is sound as it was written", () => {
-    fc.assert(
+  test("is sound as it was written", async () => {
+    await fc.assert(
       fc.property(batches, (texts) => {
         const { lines, last } = logOf(texts);
         expect(flawsIn(lines, last)).toEqual([]);
@@ -62,9 +62,9 @@ describe("an audit log", () => {
     );
   });
 
-  test("shows each line that was changed, removed, added, repeated or moved, seals included", () => {
+  test("shows each line that was changed, removed, added, repeated or moved, seals included", async () => {
     const change = fc.constantFrom("change", "remove", "add", "repeat", "move", "cut");
-    fc.assert(
+    await fc.assert(
       fc.property(batches, change, fc.nat(), fc.nat(), fc.string(), (texts, how, one, other, text) => {
         const { lines, last } = logOf(texts);
         const [at, to] = [one % lines.length, other % lines.length];

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   baseName,
   joinPath,
@@ -62,10 +62,10 @@ describe("a path", () => {
     expect(refusalOf(() => parseFilePath(text))).toBe("BAD_PATH");
   });
 
-  test("has the same result with the fast and the slow method", () => {
+  test("has the same result with the fast and the slow method", async () => {
     const character = fc.constantFrom("/", ".", "a", " ", "~", "-", "\u0000", "\u00e9", "e\u0301");
     const text = fc.array(character, { maxLength: 8 }).map((characters) => characters.join(""));
-    fc.assert(
+    await fc.assert(
       fc.property(text, (drawn) => {
         const long = refusalOf(() => parseDirectoryPath(drawn)) ?? parseDirectoryPath(drawn);
         fc.pre(long !== "/");

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { VERBS } from "../../../src/cli/entry/verbs.ts";
 import { shellCommand } from "../../../src/core/base/shell.ts";
 import { hasControls } from "../../../src/core/base/text.ts";
@@ -15,8 +15,8 @@ test("a suggested command quotes only what needs it", () => {
   expect(shellCommand`cat ${"a\nb"}`).toBe("cat $'a\\x0ab'");
 });
 
-test("a shell reads every value of a suggested command as the one word that it is", () => {
-  const words = fc.sample(fc.string({ unit: fc.constantFrom(...NASTY), maxLength: 8 }), { numRuns: 500, seed: 1 });
+test("a shell reads every value of a suggested command as the one word that it is", async () => {
+  const words = await fc.sample(fc.string({ unit: fc.constantFrom(...NASTY), maxLength: 8 }), { numRuns: 500, seed: 1 });
   const line = shellCommand`printf '%s\\0' ${words}`;
   expect(hasControls(line)).toBe(false);
   expect(Bun.spawnSync(["bash", "-c", line]).stdout.toString().split("\0").slice(0, -1)).toEqual(words);

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { compareUtf8 } from "../../../src/core/base/utf8-order.ts";
 import { codePoint } from "../../fuzz/texts.ts";
 
@@ -23,9 +23,9 @@ test("texts are ordered by their UTF-8 bytes, with astral characters after the b
   for (const a of texts) for (const b of texts) expect(Math.sign(compareUtf8(a, b))).toBe(byBytes(a, b));
 });
 
-test("any two texts are ordered by their UTF-8 bytes", () => {
+test("any two texts are ordered by their UTF-8 bytes", async () => {
   const text = fc.string({ unit: codePoint, maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, text, (head, a, b) => Math.sign(compareUtf8(head + a, head + b)) === byBytes(head + a, head + b)),
   );
 });

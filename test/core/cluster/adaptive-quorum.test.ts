@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   costMs,
   type Load,
@@ -35,9 +35,9 @@ function best(load: Load, times: TimesSeen, among: readonly QuorumSize[], sets: 
 }
 
 describe("the quorums that may be chosen", () => {
-  test("intersect, can be served, and keep two copies", () => {
+  test("intersect, can be served, and keep two copies", async () => {
     const number = fc.integer({ min: 1, max: REPLICAS_MAX });
-    fc.assert(
+    await fc.assert(
       fc.property(number, number, fc.boolean(), (n, up, calm) => {
         const present = Math.min(n, up);
         for (const { w, r } of safeQuorums(n, present, calm)) {

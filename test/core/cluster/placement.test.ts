@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { PlacementNode } from "../../../src/core/cluster/map/placement.ts";
 import { firstAssignment, replicasFor } from "../../../src/core/cluster/map/placement.ts";
 import { PARTITIONS } from "../../../src/core/limits.ts";
@@ -49,8 +49,8 @@ function shares(nodes: readonly PlacementNode[], n: number) {
 }
 
 describe("placement", () => {
-  test("a partition gets n different nodes, whatever the order in which the nodes are listed", () => {
-    fc.assert(
+  test("a partition gets n different nodes, whatever the order in which the nodes are listed", async () => {
+    await fc.assert(
       fc.property(someNodes, fc.nat(PARTITIONS - 1), fc.integer({ min: 1, max: 7 }), (nodes, partition, n) => {
         fc.pre(n <= nodes.length);
         const replicas = replicasFor(nodes, partition, n);
@@ -60,8 +60,8 @@ describe("placement", () => {
     );
   });
 
-  test("replicas are in different zones if there are enough, and spread evenly otherwise", () => {
-    fc.assert(
+  test("replicas are in different zones if there are enough, and spread evenly otherwise", async () => {
+    await fc.assert(
       fc.property(someNodes, fc.nat(PARTITIONS - 1), fc.integer({ min: 1, max: 7 }), (nodes, partition, n) => {
         fc.pre(n <= nodes.length);
         const sizes = new Map<string, number>();
@@ -77,8 +77,8 @@ describe("placement", () => {
     );
   });
 
-  test("a join moves replicas only to the new node, and a leave moves only those of the node that left", () => {
-    fc.assert(
+  test("a join moves replicas only to the new node, and a leave moves only those of the node that left", async () => {
+    await fc.assert(
       fc.property(someNodes, fc.integer({ min: 1, max: 5 }), fc.nat(PARTITIONS - 1), (nodes, n, start) => {
         const newcomer = nodes.at(-1);
         fc.pre(newcomer !== undefined && nodes.length > n);
@@ -150,8 +150,8 @@ describe("placement", () => {
     }
   });
 
-  test("hosts do not affect the placement if all nodes share one, or if each node has its own", () => {
-    fc.assert(
+  test("hosts do not affect the placement if all nodes share one, or if each node has its own", async () => {
+    await fc.assert(
       fc.property(someNodes, fc.nat(PARTITIONS - 1), fc.integer({ min: 1, max: 7 }), (nodes, partition, n) => {
         fc.pre(n <= nodes.length);
         const on = (hostOf: (node: PlacementNode) => string) =>

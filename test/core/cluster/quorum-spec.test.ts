@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { codeOf, messageOf } from "../../../src/core/base/errors.ts";
 import { formatQuorum, parseQuorumSpec } from "../../../src/core/cluster/quorum/quorum-spec.ts";
 import { REPLICAS_MAX } from "../../../src/core/limits.ts";
@@ -58,9 +58,9 @@ describe("quorum specifications", () => {
     for (const spec of ["n=3,n=3,w=2,r=2", "n=-3", "n=3.5", "majority,w=2", "most", "n=3,q=2", "n=3,w="]) refusal(spec);
   });
 
-  test("every accepted specification intersects, and is parsed again from its own text", () => {
+  test("every accepted specification intersects, and is parsed again from its own text", async () => {
     const number = fc.integer({ min: 0, max: REPLICAS_MAX + 2 });
-    fc.assert(
+    await fc.assert(
       fc.property(number, number, number, (n, w, r) => {
         const legal = n >= 1 && n <= REPLICAS_MAX && w >= 1 && w <= n && r >= 1 && r <= n && r + w > n;
         const spec = `n=${n},w=${w},r=${r}`;
@@ -77,9 +77,9 @@ describe("quorum specifications", () => {
     }
   });
 
-  test("the choice that a refusal suggests is accepted", () => {
+  test("the choice that a refusal suggests is accepted", async () => {
     const number = fc.integer({ min: 1, max: REPLICAS_MAX });
-    fc.assert(
+    await fc.assert(
       fc.property(number, number, number, (n, w, r) => {
         fc.pre(w <= n && r <= n && r + w <= n);
         const proposed = /; (n=\S+) would do/.exec(refusal(`n=${n},w=${w},r=${r}`))?.[1];

@@ -1,6 +1,6 @@
 /** Replica sets with dead replicas (P18), changes that are taken back or redirected, and placement by weights and zones. */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { checkedMap } from "../../../src/core/cluster/levels/check-map.ts";
 import { begun, finished, joiningIn, movesOf, redirectsOf, takenBack } from "../../../src/core/cluster/map/rebalance-plan.ts";
 import { losesWrites, survivorsOf } from "../../../src/core/cluster/map/standing.ts";
@@ -38,8 +38,8 @@ const someSet = fc
   .map(([n, w, r]): ReplicaSet => ({ nodes: Array.from({ length: n }, (_, i) => i + 1), w, r, since: [] }));
 
 describe("the survivors of a replica set", () => {
-  test("meet every earlier quorum, exclude those that could still form, and scan and wait for enough (P18)", () => {
-    fc.assert(
+  test("meet every earlier quorum, exclude those that could still form, and scan and wait for enough (P18)", async () => {
+    await fc.assert(
       fc.property(someSet, fc.integer({ min: 1, max: 6 }), (set, count) => {
         const n = set.nodes.length;
         fc.pre(count < Math.min(set.w, n - set.r + 1));

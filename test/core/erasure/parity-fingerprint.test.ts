@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { createCipheriv } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { encodeStripe, shardsMatchChunk } from "../../../src/core/erasure/encode-stripe.ts";
 import { times } from "../../../src/core/erasure/field.ts";
 import { hasRightParity, ParityFingerprint } from "../../../src/core/erasure/parity-fingerprint.ts";
@@ -31,7 +31,7 @@ test("the kernel computes the function that the source describes, which all Data
   expect(fingerprintOf(bytes, key)).toBe(Buffer.from(expected).toString("hex"));
 });
 
-test("the fingerprint does not depend on how the shard is cut into pieces", () => {
+test("the fingerprint does not depend on how the shard is cut into pieces", async () => {
   const property = fc.property(fc.array(fc.nat(20_000), { minLength: 1, maxLength: 6 }), fc.nat(), (sizes, seed) => {
     const bytes = bytesOf(
       sizes.reduce((a, b) => a + b),
@@ -41,10 +41,10 @@ test("the fingerprint does not depend on how the shard is cut into pieces", () =
     for (const size of sizes) fingerprint.update(bytes.subarray(fingerprint.sizeBytes, fingerprint.sizeBytes + size));
     expect(fingerprint.value).toBe(fingerprintOf(bytes, keyOf(seed)));
   });
-  fc.assert(property, { seed: 1, numRuns: 50 });
+  await fc.assert(property, { seed: 1, numRuns: 50 });
 });
 
-test("right parity passes, and one flipped bit in any shard does not", () => {
+test("right parity passes, and one flipped bit in any shard does not", async () => {
   const property = fc.property(codes, fc.integer({ min: 1, max: 200_000 }), fc.nat(), fc.nat(), (code, size, seed, bit) => {
     const { shards } = encodeStripe(bytesOf(size, seed), code);
     expect(passes(shards, code.k, keyOf(seed))).toBe(true);
@@ -52,7 +52,7 @@ test("right parity passes, and one flipped bit in any shard does not", () => {
     shard[(bit >> 3) % shard.length] ^= 1 << (bit % 8);
     expect(passes(shards, code.k, keyOf(seed))).toBe(false);
   });
-  fc.assert(property, { seed: 1, numRuns: 60 });
+  await fc.assert(property, { seed: 1, numRuns: 60 });
 });
 
 test.each([

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import wabt from "wabt";
 import { encodeStripe } from "../../../src/core/erasure/encode-stripe.ts";
 import { KERNEL_MODULE } from "../../../src/core/erasure/generated/kernel-module.ts";
@@ -31,17 +31,17 @@ test("the kernel in the executable is kernel.wat, assembled", async () => {
   expect(KERNEL_MODULE).toBe(Buffer.from(buffer).toString("base64"));
 });
 
-test("the kernel makes the same parity as plain arithmetic, also across its tiles", () => {
+test("the kernel makes the same parity as plain arithmetic, also across its tiles", async () => {
   const property = fc.property(codes, fc.integer({ min: 1, max: 70_000 }), fc.nat(), (code, size, seed) => {
     const { shards } = encodeStripe(bytesOf(size, seed), code);
     const data = shards.slice(0, code.k);
     expect(Buffer.concat(data).subarray(0, size)).toEqual(Buffer.from(bytesOf(size, seed)));
     for (let i = 0; i < code.m; i += 1) expect(shards[code.k + i]).toEqual(plainParity(data, i));
   });
-  fc.assert(property, { seed: 1, numRuns: LONG ? 40 : 8, examples: [[{ k: 2, m: 4 }, 2 * 16_384 + 2, 1]] });
+  await fc.assert(property, { seed: 1, numRuns: LONG ? 40 : 8, examples: [[{ k: 2, m: 4 }, 2 * 16_384 + 2, 1]] });
 });
 
-test("any k shards give the data", () => {
+test("any k shards give the data", async () => {
   const picks = codes.chain(({ k, m }) =>
     fc.tuple(fc.constant({ k, m }), fc.shuffledSubarray([...Array(k + m).keys()], { minLength: k, maxLength: k })),
   );
@@ -52,7 +52,7 @@ test("any k shards give the data", () => {
     decodeData(new Map(places.map((place) => [place, shards[place]])), lacking);
     for (const [place, bytes] of lacking) expect(bytes).toEqual(shards[place]);
   });
-  fc.assert(property, { seed: 2, numRuns: LONG ? 300 : 60 });
+  await fc.assert(property, { seed: 2, numRuns: LONG ? 300 : 60 });
 });
 
 test("shards and their names never change, because they are on disks", () => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import { CEILING_STEP, COUNTER_LEAP_MAX } from "../../../src/core/limits.ts";
 import { Acceptor } from "../../../src/core/register/acceptor.ts";
@@ -25,8 +25,8 @@ function opened(ceiling = 0): BallotCounter {
 }
 
 describe("ballots", () => {
-  test("are totally ordered by configuration, counter and node, with absent the lowest", () => {
-    fc.assert(
+  test("are totally ordered by configuration, counter and node, with absent the lowest", async () => {
+    await fc.assert(
       fc.property(anyBallot, anyBallot, anyBallot, (a, b, c) => {
         expect(Math.sign(compareBallots(a, b))).toBe(-Math.sign(compareBallots(b, a)) + 0);
         if (compareBallots(a, b) <= 0 && compareBallots(b, c) <= 0) expect(compareBallots(a, c)).toBeLessThanOrEqual(0);
@@ -40,9 +40,9 @@ describe("ballots", () => {
 });
 
 describe("promise table (P2)", () => {
-  test("the floor of every file only rises and is never below a promise, however small the table", () => {
+  test("the floor of every file only rises and is never below a promise, however small the table", async () => {
     const events = fc.array(fc.tuple(fc.integer({ min: 0, max: 20 }), anyBallot), { maxLength: 200 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 8 }), events, (max, promises) => {
         const table = new PromiseTable(max);
         const highest = new Map<string, Ballot>();

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   archivedAt,
   archivedBelow,
@@ -16,8 +16,8 @@ const rangesOf = (all: readonly number[]) => all.reduce<readonly number[]>(withA
 const headWith = (archived: readonly number[]) => ({ ...absentHead(0), older: { last: 30, archived, storedBytes: 0 } });
 
 describe("the numbers of archived versions", () => {
-  test("are those that were added and not removed, newest first", () => {
-    fc.assert(
+  test("are those that were added and not removed, newest first", async () => {
+    await fc.assert(
       fc.property(numbers, numbers, fc.integer({ min: 1, max: 31 }), (added, removed, below) => {
         const ranges = removed.reduce<readonly number[]>(withoutArchived, rangesOf(added));
         const left = added.filter((number) => !removed.includes(number)).sort((a, b) => b - a);

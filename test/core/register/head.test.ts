@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { CHECKSUM_BYTES } from "../../../src/core/base/checksum.ts";
 import {
   ARCHIVED_RANGES_MAX,
@@ -73,9 +73,9 @@ function apply(head: Head, mutate: Mutate, nowMs = 1): Head {
 }
 
 describe("change functions", () => {
-  test("versions are 1, 2, 3 …, with deletes and restores included", () => {
+  test("versions are 1, 2, 3 …, with deletes and restores included", async () => {
     const steps = fc.array(fc.constantFrom("put", "remove", "restore"), { maxLength: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (kinds) => {
         let head = absentHead(0);
         for (const kind of kinds) {
@@ -221,9 +221,9 @@ describe("exactly once (P12, P13)", () => {
     expect(apply(recorded, put()).history).toHaveLength(0);
   });
 
-  test("an operation is never applied twice, whatever the order of stamps: the head lists it or has forgotten its stamp", () => {
+  test("an operation is never applied twice, whatever the order of stamps: the head lists it or has forgotten its stamp", async () => {
     const stamps = fc.array(fc.integer({ min: 1, max: 60 }), { minLength: 1, maxLength: 3 * WINDOW_OPERATIONS });
-    fc.assert(
+    await fc.assert(
       fc.property(stamps, (drawnStamps) => {
         let head = absentHead(0);
         const applied: Mutate[] = [];

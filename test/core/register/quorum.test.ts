@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { decisiveNeed, reaches, readNeed, Tally, writeNeed } from "../../../src/core/register/quorum.ts";
 import type { Configuration } from "../../../src/core/wire/generated/messages.ts";
 
@@ -13,9 +13,10 @@ function configuration(n: number, w: number, r: number): Configuration {
 }
 
 describe("quorum arithmetic", () => {
-  test("any R replicas meet any W replicas, and any N-R+1 replicas meet any R", () => {
-    fc.assert(
-      fc.property(sizes, fc.infiniteStream(fc.double({ min: 0, max: 1, noNaN: true })), ({ n, w, r }, random) => {
+  test("any R replicas meet any W replicas, and any N-R+1 replicas meet any R", async () => {
+    const fractions = fc.iterator(fc.double({ min: 0, max: 1, noNaN: true }), { minLength: Number.POSITIVE_INFINITY });
+    await fc.assert(
+      fc.property(sizes, fractions, ({ n, w, r }, random) => {
         const draw = (count: number): Set<number> => {
           const all = Array.from({ length: n }, (_, i) => i + 1);
           const drawn = new Set<number>();
@@ -33,8 +34,8 @@ describe("quorum arithmetic", () => {
     );
   });
 
-  test("a vote is won once enough have said yes, and lost once enough can no longer say yes", () => {
-    fc.assert(
+  test("a vote is won once enough have said yes, and lost once enough can no longer say yes", async () => {
+    await fc.assert(
       fc.property(sizes, fc.array(fc.tuple(fc.integer({ min: 1, max: 7 }), fc.boolean())), ({ n, w, r }, events) => {
         const tally = new Tally(configuration(n, w, r), writeNeed);
         const yes = new Set<number>();

@@ -1,6 +1,6 @@
 /** The arithmetic of the metrics, checked against the doctor's, which asks for each set of dead nodes what would stop. */
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { outcomeOf } from "../../../src/core/doctor/exposure.ts";
 import { failuresTolerated, partitionStates } from "../../../src/core/register/redundancy.ts";
 import { type ClusterMap, type Node, NodeState } from "../../../src/core/wire/generated/messages.ts";
@@ -31,8 +31,8 @@ const clusters = fc
     return { ...map, nodes: map.nodes.map(changed) };
   });
 
-test("any DataNodes of the tolerated number may fail, and one more in the worst place may not", () => {
-  fc.assert(
+test("any DataNodes of the tolerated number may fail, and one more in the worst place may not", async () => {
+  await fc.assert(
     fc.property(clusters, (map) => {
       const alive = aliveIn(map);
       const tolerated = failuresTolerated(map);
@@ -43,8 +43,8 @@ test("any DataNodes of the tolerated number may fail, and one more in the worst 
   );
 });
 
-test("each partition has one state, the worst that applies", () => {
-  fc.assert(
+test("each partition has one state, the worst that applies", async () => {
+  await fc.assert(
     fc.property(clusters, (map) => {
       const { whole, short, unwritable, unreadable } = partitionStates(map);
       const outcome = outcomeOf(map, new Set(aliveIn(map)));

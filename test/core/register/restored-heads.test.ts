@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { decide, WINDOW_OPERATIONS } from "../../../src/core/register/decide.ts";
 import { absentHead, newestStamp } from "../../../src/core/register/head.ts";
 import { selectRestored } from "../../../src/core/register/restored-heads.ts";
@@ -101,7 +101,7 @@ test("an older head does not hide a damaged one", () => {
   expect(select([{ ...held(9, old), head: Uint8Array.of(255) }, held(7, old), held(5, put(old))])).toBeUndefined();
 });
 
-test("a chosen descendant wins at either ballot, and there is no conflict without a fork", () => {
+test("a chosen descendant wins at either ballot, and there is no conflict without a fork", async () => {
   const steps = fc.array(fc.constantFrom(put, remove, discard, amend, refuse, recreate, putMany), { maxLength: 5 });
   const property = fc.property(steps, steps, (before, since) => {
     const ancestor = after(old, before);
@@ -109,5 +109,5 @@ test("a chosen descendant wins at either ballot, and there is no conflict withou
     expect(restored(ancestor, descendant)).toStartWith("lower");
     expect(restored(descendant, ancestor)).toMatch(/^higher (proven|assumed)$/);
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { HEDGE_RESERVE, HEDGE_SHARE, HedgeBudget } from "../../../src/core/routing/hedge-budget.ts";
 import { LatencyQuantile, QUANTILE_WINDOW } from "../../../src/core/routing/latency-quantile.ts";
 import { PEAK_DECAY_MS, PeakEwma } from "../../../src/core/routing/peak-ewma.ts";
@@ -32,10 +32,10 @@ describe("a peak EWMA", () => {
 });
 
 describe("a quantile", () => {
-  test("is at most a fifth above the true one, and never below it", () => {
+  test("is at most a fifth above the true one, and never below it", async () => {
     const latencyMs = fc.double({ min: 0.0625, max: 30_000, noNaN: true });
     const share = fc.double({ min: 0.01, max: 1, noNaN: true });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(latencyMs, { minLength: 1, maxLength: 300 }), share, (latencies, at) => {
         const quantile = new LatencyQuantile();
         for (const latency of latencies) quantile.observe(latency);

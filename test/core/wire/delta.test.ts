@@ -1,10 +1,10 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { DELTA_BASE_BYTES_MAX, Deltas } from "../../../src/core/wire/delta.ts";
 
-test("any series of messages arrives unchanged", () => {
+test("any series of messages arrives unchanged", async () => {
   const message = fc.tuple(fc.constantFrom("a", "b"), fc.uint8Array({ max: 1, maxLength: 80, size: "max" }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(message), (messages) => {
       const [sender, receiver] = [new Deltas(), new Deltas()];
       return messages.every(([kind, bytes]) => receiver.decode(kind, sender.encode(kind, bytes)).equals(bytes));

@@ -1,7 +1,7 @@
 /** The generated codecs write and read what protobufjs writes and reads with the .proto files. */
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { codecOf } from "../../../src/core/wire/codec.ts";
 import { messageTypes } from "../../../src/tools/protos.ts";
 import { anyFields, anyMessage } from "../../fuzz/messages.ts";
@@ -28,9 +28,9 @@ test("no call has the name of a message that its service uses, which other compi
 });
 
 describe("protobufjs writes the same of any", () => {
-  test.each(TYPES)("%s", (name, type) => {
+  test.each(TYPES)("%s", async (name, type) => {
     const sizes = fc.constantFrom(undefined, 1, 5_000);
-    fc.assert(
+    await fc.assert(
       fc.property(anyFields(name).filter(wellFormed), sizes, (fields, sizeBytes) => {
         let theirs: Uint8Array;
         try {
@@ -46,8 +46,8 @@ describe("protobufjs writes the same of any", () => {
 });
 
 describe("protobufjs reads the same of any", () => {
-  test.each(TYPES)("%s", (name, type) => {
-    fc.assert(
+  test.each(TYPES)("%s", async (name, type) => {
+    await fc.assert(
       fc.property(anyMessage(name), (bytes) => {
         if (refusalOf(() => codecOf(name).decode(bytes)) !== undefined) return; // a part is missing, or a number is too large
         const theirs = type.toObject(type.decode(bytes), { defaults: true, longs: Number });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { codeOf } from "../../../src/core/base/errors.ts";
 import { archivedBelow } from "../../../src/core/register/archived.ts";
 import { fileIdOf } from "../../../src/core/register/file-id.ts";
@@ -64,8 +64,8 @@ const shown = (v: Version | undefined) =>
   };
 
 describe("the summary of a head", () => {
-  test("agrees with the codec for every head", () => {
-    fc.assert(
+  test("agrees with the codec for every head", async () => {
+    await fc.assert(
       fc.property(heads, (head) => {
         const bytes = headCodec.encode(head);
         const decoded = headCodec.decode(bytes);
@@ -89,8 +89,8 @@ describe("the summary of a head", () => {
     );
   });
 
-  test("a damaged archive gives counts that the catalogue can store", () => {
-    const head = { current: fc.sample(version, 1)[0], history: [], window: [], forgotten: 1 };
+  test("a damaged archive gives counts that the catalogue can store", async () => {
+    const head = { current: (await fc.sample(version, { numRuns: 1 }))[0], history: [], window: [], forgotten: 1 };
     const bytes = headCodec.encode({
       ...head,
       older: { last: 9, archived: [9, 2], storedBytes: Number.MAX_SAFE_INTEGER },
@@ -114,10 +114,15 @@ describe("the summary of a head", () => {
     expect(() => summarizeHead(bytesWith(16))).toThrow("more than 32 bits");
   });
 
-  test("bytes that are not a head are refused", () => {
-    const bytes = headCodec.encode({ current: fc.sample(version, 1)[0], history: [], window: [], forgotten: 1 } as never);
+  test("bytes that are not a head are refused", async () => {
+    const bytes = headCodec.encode({
+      current: (await fc.sample(version, { numRuns: 1 }))[0],
+      history: [],
+      window: [],
+      forgotten: 1,
+    } as never);
     expect(() => summarizeHead(bytes.subarray(0, 5))).toThrow();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (garbage) => {
         try {
           summarizeHead(garbage);

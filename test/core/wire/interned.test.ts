@@ -1,6 +1,6 @@
 /** Equal configurations are decoded and encoded only once. The result must be the same as without that. */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import protobuf from "protobufjs";
 import { codecOf, mapCodec } from "../../../src/core/wire/codec.ts";
 import type { ClusterMap, Configuration } from "../../../src/core/wire/generated/messages.ts";
@@ -25,8 +25,8 @@ const someConfiguration: fc.Arbitrary<Configuration> = fc.record({
 const overTheNetwork = (map: ClusterMap): ClusterMap => mapCodec.decode(Buffer.from(mapCodec.encode(map)));
 
 describe("a configuration within a map", () => {
-  test("arrives as it was sent, whatever came before", () => {
-    fc.assert(
+  test("arrives as it was sent, whatever came before", async () => {
+    await fc.assert(
       fc.property(fc.array(someConfiguration, { maxLength: 20 }), (partitions) => {
         expect(overTheNetwork({ ...mapOf(3, 64), partitions }).partitions).toEqual(partitions);
       }),

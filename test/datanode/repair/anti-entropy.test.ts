@@ -3,7 +3,7 @@
  * where it stopped.
  */
 import { describe, expect, spyOn, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import { MemoryNodeStore } from "../../../src/adapters/storage/memory/memory-node-store.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
@@ -174,7 +174,7 @@ describe("comparing with a peer", () => {
       maxLength: 300,
     });
     await fc.assert(
-      fc.asyncProperty(names, async (all) => {
+      fc.property(names, async (all) => {
         const bench = new Bench();
         const files = all.map(([name, difference]) => [`/${name}`, difference] as const);
         for (const [path, difference] of files) await bench.put(path, difference);

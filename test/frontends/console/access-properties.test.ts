@@ -1,6 +1,6 @@
 /** What the console says about access after random policies and actions, compared with the answers to real S3 requests. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ABILITIES, type Ability, exceedsReading, NO_REACH, type Reach, reachIn } from "../../../src/core/views/reach.ts";
 import type { GranteeAccess, ReachRow } from "../../../src/frontends/console/models/grant-model.ts";
 import { audienceOf, bucketAccess } from "../../../src/frontends/iam/bucket-access.ts";
@@ -34,8 +34,8 @@ const STEP = fc.record({
 });
 type Sample<Kind> = Kind extends fc.Arbitrary<infer Value> ? Value : never;
 
-const SCENES = fc
-  .sample(
+const SCENES = (
+  await fc.sample(
     fc.record({
       rules: fc.array(RULE, { minLength: 2, maxLength: 6 }),
       steps: fc.array(STEP, { minLength: 1, maxLength: 3 }),
@@ -43,10 +43,10 @@ const SCENES = fc
     {
       seed: 1,
       numRuns: 30,
-      unbiased: true,
+      plugins: [fc.unbiased()],
     },
   )
-  .map((scene, index) => ({ ...scene, bucket: `bucket-${index}`, user: `user-${index}` }));
+).map((scene, index) => ({ ...scene, bucket: `bucket-${index}`, user: `user-${index}` }));
 type Scene = (typeof SCENES)[number];
 
 function statementsOf({ rules, bucket }: Scene, wanted: string, Principal?: unknown): readonly object[] {
@@ -73,16 +73,16 @@ const CLAIM_RULE = fc.record({
 });
 const VALUES = fc.constantFrom(undefined, "withheld", ["a"], ["b"], ["a", "b"]);
 const SESSION = fc.record({ groups: VALUES, "org.teams": VALUES, readsOnly: fc.constantFrom(false, false, true) });
-const SESSION_SCENES = fc
-  .sample(
+const SESSION_SCENES = (
+  await fc.sample(
     fc.record({
       rules: fc.array(CLAIM_RULE, { minLength: 3, maxLength: 6 }),
       sessions: fc.array(SESSION, { minLength: 4, maxLength: 4 }),
       isEarlier: fc.constantFrom(false, false, true),
     }),
-    { seed: 1, numRuns: 20, unbiased: true },
+    { seed: 1, numRuns: 20, plugins: [fc.unbiased()] },
   )
-  .map((scene, index) => ({ ...scene, bucket: `sessions-${index}` }));
+).map((scene, index) => ({ ...scene, bucket: `sessions-${index}` }));
 type SessionScene = (typeof SESSION_SCENES)[number];
 
 let provider: TestProvider;

@@ -1,6 +1,6 @@
 /** Policies that use the claims of an OpenID Connect token. In the policies here, `<NAME>` stands for the variable of a claim. */
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { foldersInPolicies } from "../../../src/frontends/console/requests/policy-folders.ts";
 import { ANY_CLAIMS, claimsUsedBy, recordClaims } from "../../../src/frontends/iam/policy/claims.ts";
 import { decide } from "../../../src/frontends/iam/policy/decide.ts";
@@ -89,7 +89,7 @@ test("a negated condition on a list allows no more than on MinIO, for the provid
   expect([false, true].map(decision)).toEqual(["Allow", undefined]);
 });
 
-test("an unrecorded claim never gives more than any value, and the analysis of all claims encloses each decision", () => {
+test("an unrecorded claim never gives more than any value, and the analysis of all claims encloses each decision", async () => {
   const effect = fc.constantFrom("Allow", "Deny");
   const names = fc.subarray(["*", "b/<x>/*", "b/red/*", "<x>/*", "b/<y>*"], { minLength: 1, maxLength: 2 });
   const operator = fc.constantFrom("StringLike", "StringNotLike", "ForAllValues:StringEquals", "StringNotEqualsIfExists");
@@ -107,7 +107,7 @@ test("an unrecorded claim never gives more than any value, and the analysis of a
       expect(allows(real) ? allows(any) : !allows(any, true) && !allows(unrecorded)).toBe(true);
     }
   });
-  fc.assert(encloses, { numRuns: LONG ? 3_000 : 100 });
+  await fc.assert(encloses, { numRuns: LONG ? 3_000 : 100 });
 });
 
 test("a session records only the claims that its policies use", () => {

@@ -1,6 +1,6 @@
 /** Policies as pure logic: the parser, and the decisions beside a plain model of Amazon's rules. */
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseJson } from "../../../src/core/base/json.ts";
 import { jsonMistakeIn } from "../../../src/core/base/json-mistake.ts";
 import { BucketError } from "../../../src/core/bucket-settings/bucket-error.ts";
@@ -231,10 +231,9 @@ fuzz(
   { runs: 500 },
 );
 
-test("the generated policies and requests reach every decision often", () => {
-  const decisions = fc
-    .sample(cases, { seed: 1, numRuns: 100 })
-    .flatMap(([statements, requests]) => requests.map((asked) => modelled(statements, asked)));
+test("the generated policies and requests reach every decision often", async () => {
+  const samples = await fc.sample(cases, { seed: 1, numRuns: 100 });
+  const decisions = samples.flatMap(([statements, requests]) => requests.map((asked) => modelled(statements, asked)));
   for (const decision of ["Allow", "Deny", undefined])
     expect(decisions.filter((made) => made === decision).length).toBeGreaterThan(80);
 });

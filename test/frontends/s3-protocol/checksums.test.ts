@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { assert, asyncProperty, constantFrom, uint8Array } from "fast-check";
+import { assert, constantFrom, property, uint8Array } from "fast-check";
 import {
   type Algorithm,
   algorithmOf,
@@ -42,17 +42,11 @@ describe("checksums", () => {
 describe("the checksum of an object in parts", () => {
   test("follows from those of the parts, if it is a CRC", async () => {
     const part = uint8Array({ maxLength: 200 });
-    const property = asyncProperty(
-      constantFrom("CRC32", "CRC32C", "CRC64NVME"),
-      part,
-      part,
-      part,
-      async (algorithm, ...parts) => {
-        const rows = parts.map(async (bytes) => ({ checksum: await checksumOf(algorithm, bytes), sizeBytes: bytes.length }));
-        expect(fullObjectChecksum(algorithm, await Promise.all(rows))).toBe(await checksumOf(algorithm, ...parts));
-      },
-    );
-    await assert(property, { seed: 19, numRuns: 200 });
+    const holds = property(constantFrom("CRC32", "CRC32C", "CRC64NVME"), part, part, part, async (algorithm, ...parts) => {
+      const rows = parts.map(async (bytes) => ({ checksum: await checksumOf(algorithm, bytes), sizeBytes: bytes.length }));
+      expect(fullObjectChecksum(algorithm, await Promise.all(rows))).toBe(await checksumOf(algorithm, ...parts));
+    });
+    await assert(holds, { seed: 19, numRuns: 200 });
     expect(fullObjectChecksum("SHA256", [])).toBeUndefined();
   });
 

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { createCRC64 } from "hash-wasm";
 import wabt from "wabt";
 import { Crc64 } from "../../../src/frontends/s3-protocol/crc64/crc64.ts";
@@ -34,7 +34,7 @@ test("CRC-64/NVME agrees with another implementation for pieces of any size, als
     }
     expect(hex(crc)).toBe(reference.digest("hex"));
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
 });
 
 test("without SIMD, as on an x64 processor that lacks AVX, CRC-64/NVME is the same", async () => {

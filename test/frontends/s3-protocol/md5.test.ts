@@ -1,6 +1,6 @@
 import { expect, spyOn, test } from "bun:test";
 import { createHash } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import { bodyHash } from "../../../src/frontends/s3-protocol/hash-thread.ts";
 import { KERNEL_MODULE } from "../../../src/frontends/s3-protocol/md5/generated/kernel-module.ts";
@@ -38,7 +38,7 @@ test("messages of every length around the padding have the MD5 that the runtime 
   }
 });
 
-test("up to six messages get their own MD5, however their pieces are cut, mixed and delayed", () => {
+test("up to six messages get their own MD5, however their pieces are cut, mixed and delayed", async () => {
   const size = fc.oneof(fc.nat(130), fc.nat(9_000));
   const piece = fc.record({ of: fc.nat(5), at: fc.nat(100_000), size, open: fc.integer({ min: 1, max: 6 }), pauseMs: fc.nat(9) });
   const property = fc.property(fc.array(piece, { maxLength: 40, size: "max" }), (pieces) => {
@@ -57,7 +57,7 @@ test("up to six messages get their own MD5, however their pieces are cut, mixed 
       expect(hexOf(lanes.digest(message))).toBe(expected(Buffer.concat(parts)));
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 200 });
+  await fc.assert(property, { seed: 1, numRuns: 200 });
 });
 
 test("a lone body never waits, also a moment after others have ended", () => {

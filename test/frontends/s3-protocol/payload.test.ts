@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { createHash } from "node:crypto";
-import { array, assert, asyncProperty, integer, nat, uint8Array } from "fast-check";
+import { array, assert, integer, nat, property, uint8Array } from "fast-check";
 import { checksumStream, headerOf } from "../../../src/frontends/s3-protocol/checksums.ts";
 import { bodyHash } from "../../../src/frontends/s3-protocol/hash-thread.ts";
 import { payloadOf } from "../../../src/frontends/s3-protocol/payload.ts";
@@ -132,24 +132,19 @@ describe("unsigned chunks", () => {
   });
 
   test("give the same content for any bytes, chunks and reads", async () => {
-    const property = asyncProperty(
-      uint8Array({ maxLength: 300 }),
-      array(nat(300)),
-      array(nat(600)),
-      async (content, cuts, reads) => {
-        const parts: Uint8Array[] = [];
-        for await (const piece of cut(content, cuts)) {
-          if (piece.length > 0)
-            parts.push(Buffer.from(`${piece.length.toString(16)}\r\n`), Buffer.from(piece), Buffer.from("\r\n"));
-        }
-        const source = cut(Buffer.concat([...parts, Buffer.from("0\r\n\r\n")]), reads);
-        const ours = { ...headers, "x-amz-decoded-content-length": `${content.length}`, "x-amz-trailer": "" };
-        const payload = payloadOf(put(ours), undefined, source);
-        expect(Buffer.compare(await readAll(payload.body, 300), content)).toBe(0);
-        expect(payload.summary().md5).toBe(createHash("md5").update(content).digest("hex"));
-      },
-    );
-    await assert(property, { seed: 19, numRuns: 200 });
+    const holds = property(uint8Array({ maxLength: 300 }), array(nat(300)), array(nat(600)), async (content, cuts, reads) => {
+      const parts: Uint8Array[] = [];
+      for await (const piece of cut(content, cuts)) {
+        if (piece.length > 0)
+          parts.push(Buffer.from(`${piece.length.toString(16)}\r\n`), Buffer.from(piece), Buffer.from("\r\n"));
+      }
+      const source = cut(Buffer.concat([...parts, Buffer.from("0\r\n\r\n")]), reads);
+      const ours = { ...headers, "x-amz-decoded-content-length": `${content.length}`, "x-amz-trailer": "" };
+      const payload = payloadOf(put(ours), undefined, source);
+      expect(Buffer.compare(await readAll(payload.body, 300), content)).toBe(0);
+      expect(payload.summary().md5).toBe(createHash("md5").update(content).digest("hex"));
+    });
+    await assert(holds, { seed: 19, numRuns: 200 });
   });
 });
 
@@ -229,13 +224,13 @@ describe("signed chunks", () => {
   test("never give other content, whichever byte is changed", async () => {
     const body = Buffer.from(withTrailer.body.join(""));
     const expected = await read(withTrailer, body);
-    const property = asyncProperty(nat(body.length - 1), integer({ min: 1, max: 255 }), async (at, change) => {
+    const holds = property(nat(body.length - 1), integer({ min: 1, max: 255 }), async (at, change) => {
       const changed = Buffer.from(body);
       changed[at] = (body[at] ?? 0) ^ change;
       const text = await read(withTrailer, changed).catch((error) => error);
       if (text !== expected) expect(text).toBeInstanceOf(S3Error);
     });
-    await assert(property, { seed: 19, numRuns: 50 });
+    await assert(holds, { seed: 19, numRuns: 50 });
   });
 
   test("are refused if one is left out", async () => {

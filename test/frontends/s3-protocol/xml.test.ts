@@ -19,13 +19,13 @@ test("XML is written with lists, absent values and attributes", () => {
 });
 
 describe("XML that is read", () => {
-  test("keeps every name exactly", () => {
+  test("keeps every name exactly", async () => {
     const keys = ["0012", "1e3", " a ", "", "<a&amp;b>\"'", "\u0001\r\n\t", "\u0085\u2028", "🦆e\u0301", "__proto__"];
     expect(keysOf(parseXml(xml("Delete", { Object: keys.map((Key) => ({ Key })) })))).toEqual(keys);
     const anything = property(string({ unit: "binary-ascii", maxLength: 20 }), (Key) => {
       expect(keysOf(parseXml(xml("Delete", { Object: { Key } })))).toEqual([Key]);
     });
-    void assert(anything, { seed: 19, numRuns: 500 });
+    await assert(anything, { seed: 19, numRuns: 500 });
   });
 
   test("may be written in other ways", () => {

@@ -1,7 +1,7 @@
 /**
  * Histories for property tests. Clients record them while a register executes one operation at a time. Some are then falsified.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { RecordedOperation } from "../../../src/verify/check/history.ts";
 import { Register, type Wish } from "./register.ts";
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { codeOf, messageOf } from "../../../src/core/base/errors.ts";
 import { historyLine, parseHistoryLine } from "../../../src/verify/check/history-file.ts";
 import { LONG } from "../../support/long.ts";
@@ -9,8 +9,8 @@ import { failedPut, get, ls, put, restore, unknownPut } from "./write.ts";
 const shape = { operations: 20, overlap: 3, untold: 30, removals: true };
 
 describe("a line of a history", () => {
-  test("is read as it was written", () => {
-    fc.assert(
+  test("is read as it was written", async () => {
+    await fc.assert(
       fc.property(trueHistory(shape), (history) => {
         for (const operation of history) expect(parseHistoryLine(historyLine(operation))).toEqual(operation);
       }),
@@ -56,13 +56,13 @@ describe("a line of a history", () => {
     expect(() => parseHistoryLine(text)).toThrow(message);
   });
 
-  test("that is not valid is refused with an error code", () => {
+  test("that is not valid is refused with an error code", async () => {
     const line = fc.oneof(
       fc.string(),
       fc.json(),
       fc.object().map((value) => JSON.stringify({ ...good, ...value })),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(line, (text) => {
         try {
           parseHistoryLine(text);

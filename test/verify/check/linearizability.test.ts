@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { searchOrder } from "../../../src/verify/check/file-search.ts";
 import { operationLine } from "../../../src/verify/check/format.ts";
 import type { RecordedOperation } from "../../../src/verify/check/history.ts";
@@ -306,14 +306,14 @@ describe("what it costs", () => {
     expect(checkHistory(history, { stepsMax: 0 }).verdict).toBe("ok");
   });
 
-  test.if(LONG)("is little with many unknown outcomes, with violations, and without versions", () => {
+  test.if(LONG)("is little with many unknown outcomes, with violations, and without versions", async () => {
     const steps = (histories: readonly RecordedOperation[][]) =>
       histories.reduce((sum, history) => sum + searchOrder(history, SEARCH).steps, 0) / histories.length;
     const sample = (arbitrary: fc.Arbitrary<RecordedOperation[]>) => fc.sample(arbitrary, { numRuns: 200, seed: 5 });
     const shape = { operations: 100, overlap: 8, untold: 40, removals: true };
-    expect(steps(sample(trueHistory(shape)))).toBeLessThan(1);
-    expect(steps(sample(spoiltHistory(shape)))).toBeLessThan(5);
-    const untold = sample(trueHistory({ operations: 40, overlap: 6, untold: 20, removals: true }));
+    expect(steps(await sample(trueHistory(shape)))).toBeLessThan(1);
+    expect(steps(await sample(spoiltHistory(shape)))).toBeLessThan(5);
+    const untold = await sample(trueHistory({ operations: 40, overlap: 6, untold: 20, removals: true }));
     expect(steps(untold.map((history) => history.map((operation) => ({ ...operation, version: null }))))).toBeLessThan(100);
   });
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { RecordedListing, RecordedOperation } from "../../../src/verify/check/history.ts";
 import { checkListings } from "../../../src/verify/check/listings.ts";
 import { roleOf } from "../../../src/verify/check/model.ts";
@@ -65,13 +65,13 @@ describe("a removal that returned before a listing began", () => {
 });
 
 describe("a listing", () => {
-  test("is judged as its rule says, whatever the history", () => {
+  test("is judged as its rule says, whatever the history", async () => {
     const shape = { operations: 12, overlap: 4, untold: 15, removals: true };
     const span = fc.tuple(fc.integer({ min: -10, max: 150 }), fc.integer({ min: 0, max: 40 }));
     const shown = fc.option(fc.integer({ min: 1, max: 8 }));
     const seen = { ok: 0, violated: 0 };
     const numRuns = LONG ? 3000 : 600;
-    fc.assert(
+    await fc.assert(
       fc.property(trueHistory(shape), span, shown, (history, [callNs, lastsNs], version) => {
         const listing = ls(callNs, callNs + lastsNs, [], {
           path: "/",

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { RecordedOperation } from "../../../src/verify/check/history.ts";
 import { checkHistory } from "../../../src/verify/check/linearizability.ts";
 import { LONG } from "../../support/long.ts";
@@ -18,27 +18,27 @@ const SHAPES: Readonly<Record<string, Shape>> = {
 
 describe("a history of a register that executes one operation at a time is ok", () => {
   for (const [name, shape] of Object.entries(SHAPES)) {
-    test(`with ${name}`, () => {
-      fc.assert(
+    test(`with ${name}`, async () => {
+      await fc.assert(
         fc.property(trueHistory(shape), (history) => checkHistory(history, KEPT).verdict === "ok"),
         { numRuns: RUNS },
       );
     });
   }
 
-  test("with erased tombstones, after which versions begin at 1 again", () => {
+  test("with erased tombstones, after which versions begin at 1 again", async () => {
     const shape = { operations: 20, overlap: 3, untold: 10, removals: true, erasures: true };
     const judged = (history: RecordedOperation[]) => checkHistory(history, { ...KEPT, tombstonesErased: true }).verdict;
-    fc.assert(
+    await fc.assert(
       fc.property(trueHistory(shape), (history) => judged(history) === "ok"),
       { numRuns: RUNS },
     );
   });
 
-  test("if nobody is told versions", () => {
+  test("if nobody is told versions", async () => {
     const shape = { operations: 14, overlap: 3, untold: 15, removals: false };
     const untold = trueHistory(shape).map((history) => history.map((operation) => ({ ...operation, version: null })));
-    fc.assert(
+    await fc.assert(
       fc.property(untold, (history) => checkHistory(history, KEPT).verdict === "ok"),
       { numRuns: RUNS },
     );
@@ -53,9 +53,9 @@ describe("a falsified history is judged as it is by trying every order", () => {
     ["erased tombstones", { operations: 6, overlap: 2, untold: 20, removals: true, erasures: true }, true],
   ];
   for (const [name, shape, tombstonesErased] of cases) {
-    test(`with ${name}`, () => {
+    test(`with ${name}`, async () => {
       const seen = { ok: 0, violated: 0, unknown: 0 };
-      fc.assert(
+      await fc.assert(
         fc.property(spoiltHistory(shape), (history) => {
           const { verdict } = checkHistory(history, { ...KEPT, tombstonesErased });
           seen[verdict]++;
@@ -79,10 +79,10 @@ describe("a violation", () => {
     });
   }
 
-  test("is shown with a minimal set of operations that contradict each other, whatever the others did", () => {
+  test("is shown with a minimal set of operations that contradict each other, whatever the others did", async () => {
     const shape = { operations: 7, overlap: 2, untold: 20, removals: true };
     let violations = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(spoiltHistory(shape), (history) => {
         const [violation] = checkHistory(history, KEPT).violations;
         if (violation === undefined) return;

@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { RequestIds } from "../../../../src/adapters/transport/session/request-ids.ts";
 
-test("each id is new once, whatever the order and however often it arrives", () => {
-  fc.assert(
+test("each id is new once, whatever the order and however often it arrives", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 1, max: 300 }), { maxLength: 400 }), (ids) => {
       const seen = new RequestIds();
       const taken = ids.filter((id) => seen.isNew(id));

@@ -1,6 +1,6 @@
 /** Random trees, and random commands for them. There are only a few names, so that sources and targets often collide. */
 import { basename, dirname, join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { directory, type Entry, file, link, type Tree } from "./trees.ts";
 
 export const VERBS = ["put", "get", "cp", "mv", "rm"] as const;

@@ -8,7 +8,7 @@
  * QDFS_AUTH_SEED=N replays one seed.
  */
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { OPERATIONS } from "../../../../src/frontends/s3/gateway/operations.ts";
 import { LONG } from "../../../support/long.ts";
 import { EXISTING_TAG, evaluate, FOR_VERSION, INPUTS, NEVER_GRANTED, requiredRights, right, STORED_TEAM } from "./aws-rules.ts";
@@ -157,7 +157,7 @@ function revealed({ text, headers }, { bucket, object, source }, context) {
 /** Runs the rounds of one seed in a new bucket. Returns the violations, and the verdicts that each operation got. */
 async function explore(seed, { rounds, callersPerRound }) {
   let draws = 0;
-  const draw = (arbitrary) => fc.sample(fc.noBias(arbitrary), { seed: seed * 100_003 + ++draws, numRuns: 1 })[0];
+  const draw = async (arbitrary) => (await fc.sample(fc.noBias(arbitrary), { seed: seed * 100_003 + ++draws, numRuns: 1 }))[0];
   const bucket = `seed-${seed}`;
   await world.makeBucket(bucket);
   await world.served.honorAcls(bucket);
@@ -167,9 +167,9 @@ async function explore(seed, { rounds, callersPerRound }) {
   // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it has one branch for each random choice
   async function round(name, isOpen) {
     const { route } = OPERATIONS[name];
-    const used = draw(fc.subarray(INPUTS.filter(({ usedBy }) => usedBy.test(name))));
+    const used = await draw(fc.subarray(INPUTS.filter(({ usedBy }) => usedBy.test(name))));
     const others = INPUTS.filter(({ usedBy, alsoUsedBy }) => !usedBy.test(name) && !alsoUsedBy?.test(name));
-    const unused = draw(fc.shuffledSubarray(others, { minLength: 3, maxLength: 3 }));
+    const unused = await draw(fc.shuffledSubarray(others, { minLength: 3, maxLength: 3 }));
     const isOfObject = route.includes("/key") || name === "DeleteObjects";
     const rightsNow = () => {
       const resource = isOfObject ? `${bucket}/${scene.object.key}` : route.includes("/bucket") ? bucket : "*";
@@ -178,14 +178,14 @@ async function explore(seed, { rounds, callersPerRound }) {
     const everything = (Resource) => [{ Effect: "Allow", Action: ["s3:*"], Resource, Condition: {} }];
     const { ofBucket, ofCaller } = isOpen
       ? { ofBucket: everything([`arn:aws:s3:::${bucket}*`]), ofCaller: everything(["*"]) }
-      : draw(policies(bucket, rightsNow(), [...used, ...unused]));
+      : await draw(policies(bucket, rightsNow(), [...used, ...unused]));
     if (!isOpen || name === NAMES[0]) await world.putPolicy(bucket, ofBucket);
     const restoreSettings = isOfObject || route.startsWith("GET") ? undefined : await world.saveSettings(bucket);
 
     // With a policy that allows everything, one caller is enough to show that the request is valid.
     const kinds = isOpen
       ? [route.includes("/bucket") ? "no key" : "a key for the bucket"]
-      : draw(fc.shuffledSubarray(Object.keys(CALLERS), { minLength: callersPerRound, maxLength: callersPerRound }));
+      : await draw(fc.shuffledSubarray(Object.keys(CALLERS), { minLength: callersPerRound, maxLength: callersPerRound }));
     for (const kind of kinds) {
       const caller = CALLERS[kind];
       // A user without the right to list all buckets sees some of them (users.test.ts).
@@ -220,7 +220,7 @@ async function explore(seed, { rounds, callersPerRound }) {
       if (verdict !== "granted" && !lacking && !(caller.isUser && mayOpen(name, used)))
         report(`2: it is ${verdict}, although the caller has all rights`);
       for (const input of verdict === "refused" ? unused : []) {
-        const again = await attempt([...used, input], draw(fc.boolean()));
+        const again = await attempt([...used, input], await draw(fc.boolean()));
         if (again.verdict === "granted") again.report("1: an input that the operation does not use turns a refusal into a grant");
       }
     }
@@ -229,7 +229,7 @@ async function explore(seed, { rounds, callersPerRound }) {
 
   for (const name of NAMES) await round(name, true);
   for (const name of NAMES) await round(name, false);
-  for (let count = 0; count < rounds; count += 1) await round(draw(fc.constantFrom(...WEIGHTED)), false);
+  for (let count = 0; count < rounds; count += 1) await round(await draw(fc.constantFrom(...WEIGHTED)), false);
   return { violations, verdicts };
 }
 

@@ -1,6 +1,6 @@
 /** The pages of a view, over a catalogue in memory. */
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ViewListing } from "../../../../src/frontends/s3/gateway/view-listing.ts";
 
 const AT_MS = 10;
@@ -58,7 +58,7 @@ test("the pages together have each key or common prefix of that time once, where
     limit: fc.integer({ min: 1, max: 6 }),
     work: fc.integer({ min: 1, max: 20 }),
   });
-  const property = fc.asyncProperty(fc.dictionary(key, fate, { maxKeys: 60, size: "max" }), options, async (keys, asked) => {
+  const property = fc.property(fc.dictionary(key, fate, { maxKeys: 60, size: "max" }), options, async (keys, asked) => {
     const pages = await pagesOf(keys, asked);
     const existed = Object.keys(keys).filter((name) => FATES[keys[name]].existed && name.startsWith(asked.prefix));
     const expected = new Set(existed.map((name) => groupIn(asked.prefix, asked.delimiter, name) ?? name));

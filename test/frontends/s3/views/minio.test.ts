@@ -1,7 +1,7 @@
 /** Sends the same random writes to a bucket with `--keep` and to a versioned bucket of MinIO, and compares their pasts. */
 import { expect, test } from "bun:test";
 import { S3 } from "@aws-sdk/client-s3";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { DAY_MS } from "../../../../src/core/base/units.ts";
 import { viewName } from "../../../../src/frontends/buckets/view-name.ts";
@@ -72,9 +72,10 @@ test.if(LONG)("views equal a versioned bucket of MinIO at random moments", async
   await sdks[1].putBucketVersioning({ Bucket, VersioningConfiguration: { Status: "Enabled" } });
   for (const sdk of sdks) await change(sdk, { kind: "put", Key: "first", sizeBytes: 70_000 }, -1);
 
-  const pauses = fc.sample(fc.nat(CHANGES - 1), { seed: SEED, numRuns: MOMENTS, unbiased: true });
+  const pauses = await fc.sample(fc.nat(CHANGES - 1), { seed: SEED, numRuns: MOMENTS, plugins: [fc.unbiased()] });
   const momentsMs: number[] = [];
-  for (const [index, one] of fc.sample(CHANGE, { seed: SEED, numRuns: CHANGES, unbiased: true }).entries()) {
+  const changes = await fc.sample(CHANGE, { seed: SEED, numRuns: CHANGES, plugins: [fc.unbiased()] });
+  for (const [index, one] of changes.entries()) {
     await Promise.all(sdks.map((sdk) => change(sdk, one, index)));
     if (!pauses.includes(index)) continue;
     // The servers date a write differently, so none may be under way at the moment.

@@ -1,7 +1,7 @@
 /** Content that a backup has is not uploaded again, and a restore downloads little more than it needs. */
 import { expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
 import { Backup, sha256Of } from "../../../../src/host/backup/format/backup.ts";
 import { PieceReader } from "../../../../src/host/backup/restore/piece-reader.ts";
@@ -96,13 +96,13 @@ test("a table finds all its pieces after it has grown", () => {
   expect(pieces.map(({ sha256 }) => table.find(sha256, 1))).toEqual(pieces);
 });
 
-test("a piece counts once towards the use of its pack, in any order", () => {
+test("a piece counts once towards the use of its pack, in any order", async () => {
   const property = fc.property(fc.array(fc.nat(12), { minLength: 1, maxLength: 30, size: "max" }), (indexes) => {
     const usage = new PackUsage();
     for (const index of indexes) usage.add({ pack: "p", offset: 10 * index, length: 10, sha256: "" });
     expect([...usage]).toEqual([["p", 10 * new Set(indexes).size]]);
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
 test.each([
