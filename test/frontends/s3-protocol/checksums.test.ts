@@ -42,7 +42,8 @@ describe("checksums", () => {
 describe("the checksum of an object in parts", () => {
   test("follows from those of the parts, if it is a CRC", async () => {
     const part = uint8Array({ maxLength: 200 });
-    const holds = property(constantFrom("CRC32", "CRC32C", "CRC64NVME"), part, part, part, async (algorithm, ...parts) => {
+    const holds = property(constantFrom("CRC32", "CRC32C", "CRC64NVME"), part, part, part, async (algorithm, a, b, c) => {
+      const parts = [a, b, c];
       const rows = parts.map(async (bytes) => ({ checksum: await checksumOf(algorithm, bytes), sizeBytes: bytes.length }));
       expect(fullObjectChecksum(algorithm, await Promise.all(rows))).toBe(await checksumOf(algorithm, ...parts));
     });

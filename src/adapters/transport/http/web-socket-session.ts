@@ -73,7 +73,7 @@ async function open(link: Link, events: WireEvents, runtime: Runtime, signal: Ab
   });
 }
 
-/** Connects to the server at `address`. Uses gRPC on Node.js if the link needs headers or a CA, which its WebSocket does not take. */
+/** Connects to the server at `address`. Node.js uses gRPC for a link with credentials, as its WebSocket takes no CA. */
 async function connect(address: string, events: WireEvents, signal: AbortSignal, options: Options): Promise<Wire> {
   let link: Link;
   try {
