@@ -119,6 +119,7 @@ export class PodRunner implements AsyncDisposable {
     const started: [object, Container][] = [];
     const host = ++this.#hostsUsed;
     let refresh = () => {};
+    let isFinished = false;
     const isDeleted = () => {
       const now = this.#find("pods", name)?.metadata;
       return this.#isOver || now?.uid !== uid || now.deletionTimestamp !== undefined;
@@ -154,6 +155,7 @@ export class PodRunner implements AsyncDisposable {
         for (const { spec, state, prober } of running) {
           if (state.exit !== undefined && pod.spec.restartPolicy === "Never") {
             await report({ phase: state.exit === 0 ? "Succeeded" : "Failed" });
+            isFinished = true;
             while (state.exit === 0) await tick();
           }
           if (state.exit !== undefined) throw new Error(`${spec.name} has ended with ${state.exit}`);
@@ -170,7 +172,8 @@ export class PodRunner implements AsyncDisposable {
       await Promise.all(started.map(([spec, container]) => this.#stop(pod, spec, container)));
       await this.#network.run(`ip link set to${host} down`); // the address of a pod that is gone refuses nothing: it is silent
       const now = { gracePeriodSeconds: 0, preconditions: { uid } };
-      if (!this.#isOver) await this.#plane.call("DELETE", path, now);
+      // The API server removes a finished pod by itself, without a grace period.
+      if (!this.#isOver && !isFinished) await this.#plane.call("DELETE", path, now);
     }
   }
 
