@@ -1,5 +1,5 @@
 # /// script
-# dependencies = ["deltalake==1.6.6"]
+# dependencies = ["deltalake==1.8.0"]
 # ///
 """Creates, rewrites or prints the Delta table of busy-programs.test.ts."""
 

@@ -1,5 +1,5 @@
 # /// script
-# dependencies = ["boto3==1.45.9"]
+# dependencies = ["boto3==1.45.15"]
 # ///
 """Uploads an object for each line of its input, with one client that finds its credentials by itself."""
 

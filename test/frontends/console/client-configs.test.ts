@@ -95,7 +95,7 @@ describe.if(LONG)("the configuration", () => {
       if (config === undefined) return;
       await Bun.write(`${home.path}/sent`, name);
       const isPython = name === "boto3";
-      const command = isPython ? ["uv", "run", "--no-project", "--with", "boto3==1.45.9", "python", "-c"] : ["bash", "-euc"];
+      const command = isPython ? ["uv", "run", "--no-project", "--with", "boto3==1.45.15", "python", "-c"] : ["bash", "-euc"];
       // uv needs its own settings to install boto3. The other clients get an empty home for their configuration.
       const env = {
         ...(isPython ? process.env : { PATH: process.env.PATH, HOME: home.path, LC_ALL: "C.UTF-8" }),

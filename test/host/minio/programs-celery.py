@@ -1,5 +1,5 @@
 # /// script
-# dependencies = ["celery==5.5.3", "boto3==1.45.9"]
+# dependencies = ["celery==5.7.0", "boto3==1.45.15"]
 # ///
 """Celery keeps the results of tasks in a bucket. The argument numbers the run, from 0. Each run uses the earlier results."""
 

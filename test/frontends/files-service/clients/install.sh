@@ -18,7 +18,7 @@ from_conda() {
 # This Python has a name of its own, because the directory is added to the PATH of other tests, too.
 if [ ! -x "$bin/grpc-python" ]; then
   python3 -m venv "$home/venv"
-  "$home/venv/bin/pip" install grpcio==1.76.0 grpcio-tools==1.76.0
+  "$home/venv/bin/pip" install grpcio==1.86.1 grpcio-tools==1.86.1
   printf '#!/bin/bash\nexec %q "$@"\n' "$home/venv/bin/python" > "$bin/grpc-python"
   chmod +x "$bin/grpc-python"
 fi

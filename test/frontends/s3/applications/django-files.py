@@ -1,5 +1,5 @@
 # /// script
-# dependencies = ["django==5.2.20", "django-storages[s3]==1.14.6"]
+# dependencies = ["django==6.1.4", "django-storages[s3]==1.14.6"]
 # ///
 """django-storages with its defaults signs the URLs of files with version 2. Public files have an ACL instead."""
 

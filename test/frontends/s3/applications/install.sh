@@ -13,7 +13,7 @@ if [ ${#missing[@]} -gt 0 ]; then
   flock /var/lib/apt sh -c "apt-get update && apt-get install -y --no-install-recommends ${missing[*]}"
 fi
 
-UV_TOOL_DIR=$home/tools UV_TOOL_BIN_DIR=$home/bin uv tool install ansible-core==2.19.4 --with ansible==12.2.0 --with boto3==1.45.9
+UV_TOOL_DIR=$home/tools UV_TOOL_BIN_DIR=$home/bin uv tool install ansible-core==2.22.1 --with ansible==15.1.0 --with boto3==1.45.15
 
 if [ ! -x "$home/bin/tofu" ]; then
   command -v micromamba || { echo "OpenTofu comes from conda-forge: install micromamba first"; exit 1; }
@@ -22,7 +22,8 @@ if [ ! -x "$home/bin/tofu" ]; then
 fi
 
 # The versions that belong to the PySpark in spark.py.
-for jar in org.apache.spark:spark-hadoop-cloud_2.13:4.0.1 org.apache.hadoop:hadoop-aws:3.4.1 software.amazon.awssdk:bundle:2.24.6; do
+for jar in org.apache.spark:spark-hadoop-cloud_2.13:4.3.0 org.apache.hadoop:hadoop-aws:3.5.0 software.amazon.awssdk:bundle:2.35.4 \
+  software.amazon.s3.analyticsaccelerator:analyticsaccelerator-s3:1.3.1; do
   IFS=: read -r _ name version <<< "$jar"
   [ -f "$home/jars/$name-$version.jar" ] || mvn -q -B dependency:copy -Dartifact="$jar" -DoutputDirectory="$home/jars"
 done

@@ -1,5 +1,5 @@
 # /// script
-# dependencies = ["boto3==1.45.9", "minio==7.2.20"]
+# dependencies = ["boto3==1.45.15", "minio==7.2.20"]
 # ///
 """boto3 and MinIO's library get temporary credentials, as an Iceberg catalog does for each table."""
 

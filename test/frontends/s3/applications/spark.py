@@ -1,5 +1,5 @@
 # /// script
-# dependencies = ["boto3==1.45.9", "pyspark==4.0.1"]
+# dependencies = ["boto3==1.45.15", "pyspark==4.3.0"]
 # ///
 """With the magic committer, Spark's tasks begin multipart uploads, and the job completes them all at its end."""
 

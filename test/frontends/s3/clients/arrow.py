@@ -1,5 +1,5 @@
 # /// script
-# dependencies = ["pyarrow==26.0.1"]
+# dependencies = ["pyarrow==27.0.0"]
 # ///
 """pyarrow uses Amazon's library for C++. It sends parts with a checksum at their end, and needs no Content-Length."""
 

@@ -1,5 +1,5 @@
 # /// script
-# dependencies = ["deltalake==1.6.6"]
+# dependencies = ["deltalake==1.8.0"]
 # ///
 """Delta Lake commits with conditional writes. Without them, concurrent writers would lose rows."""
 

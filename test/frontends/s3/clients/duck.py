@@ -1,5 +1,5 @@
 # /// script
-# dependencies = ["duckdb==1.5.5", "duckdb-extension-httpfs==1.5.5"]
+# dependencies = ["duckdb==2.0.0", "duckdb-extension-httpfs==2.0.0"]
 # ///
 """DuckDB signs and sends requests by itself. Its S3 extension comes from PyPI here, which needs no access to DuckDB's servers."""
 

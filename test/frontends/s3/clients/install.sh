@@ -18,7 +18,7 @@ if [ ${#missing[@]} -gt 0 ]; then
 fi
 
 # uv installs Python's packages, also those that a script names in its first lines.
-[ -x "$home/uv/bin/uv" ] || { python3 -m venv "$home/uv" && "$home/uv/bin/pip" install uv==0.13.15; }
+[ -x "$home/uv/bin/uv" ] || { python3 -m venv "$home/uv" && "$home/uv/bin/pip" install uv==0.14.1; }
 export UV_TOOL_DIR=$home/tools UV_TOOL_BIN_DIR=$home/bin
 for tool in awscli==1.46.3 s3cmd==2.4.0; do "$home/uv/bin/uv" tool install "$tool"; done
 ln -sf ../uv/bin/uv "$home/bin/uv"

@@ -1,5 +1,5 @@
 # /// script
-# dependencies = ["s3fs==2026.9.0"]
+# dependencies = ["s3fs==2027.1.0"]
 # ///
 """With s3fs, pandas and others treat objects as files."""
 
