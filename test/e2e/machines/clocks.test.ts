@@ -1,7 +1,7 @@
 /** Servers whose wall clocks are wrong by years. The clocks of TLS are wrong, too (wrong-clock.c). */
 import { expect, test } from "bun:test";
 import { LOCK } from "../../../src/core/cluster/retention/locks.ts";
-import { putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
+import { builtBinary, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_4_0, releaseOf } from "../../support/old-release.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
@@ -81,12 +81,11 @@ async function clockFindings(machine: TestMachine): Promise<{ kind: string; what
   return findings.filter(({ kind }) => /^clock-|^cluster-time/.test(kind));
 }
 
-async function startAlone(network: TestNetwork, clock: WrongClock): Promise<void> {
+async function startAlone(network: TestNetwork, clock: WrongClock) {
   const [machine] = network.machines;
   Object.assign(machine.variables, clock.env);
   delete machine.variables.QDFS_SUPERNODE;
-  const { supernode } = await machine.start([`${network.mount}/data1`, "--secure"]).ready;
-  machine.variables.QDFS_SUPERNODE = String(supernode);
+  return await machine.start([`${network.mount}/data1`, "--secure"]).ready;
 }
 
 test.if(WITH_MACHINES && compiler !== null)(
@@ -157,7 +156,8 @@ test.if(WITH_MACHINES && compiler !== null)(
     const [machine] = network.machines;
     machine.binary = releaseOf(RELEASE_0_4_0.commit);
     clock.set(-62 * 3_600);
-    await startAlone(network, clock);
+    // The commands of that release need the token that its server prints.
+    machine.variables.QDFS_SUPERNODE = String((await startAlone(network, clock)).supernode);
     clock.set(0);
     await until(async () => (await clockFindings(machine)).length === 1, "the jump is reported");
     await createLockedBucket(machine);
