@@ -55,8 +55,8 @@ export class ChunkPut {
   readonly #mayHaveRoom: Set<NodeNumber>;
   #heldBack: NodeNumber[];
   #isDurable = false;
-  /** Whether a replica has said that it is making room, which takes longer than other failures last. */
-  #awaitsRoom = false;
+  /** The replicas that have said that they are making room, and their words. That takes longer than other failures last. */
+  readonly #makingRoom = new Map<NodeNumber, string>();
   /** What a full replica has said about the space that erasure coding will free. */
   #comingSpace: string | undefined;
   #resolve: () => void = () => {};
@@ -167,7 +167,7 @@ export class ChunkPut {
     const code = codeOf(error);
     if (code === undefined) throw error;
     this.#tally.no(node, messageOf(error), code);
-    this.#awaitsRoom ||= detailsOf(error, "OVERLOADED").isFreeing === true;
+    if (detailsOf(error, "OVERLOADED").isFreeing) this.#makingRoom.set(node, messageOf(error));
     this.#comingSpace ??= detailsOf(error, "STORAGE_FULL").comingSpace;
     if (code === "STORAGE_FULL") this.#mayHaveRoom.delete(node);
     this.#startHeldBack();
@@ -175,17 +175,24 @@ export class ChunkPut {
     return retryable && this.#wanted();
   }
 
-  #wanted(): boolean {
+  /** Whether so many replicas are full that waiting for the others is useless. */
+  #areTooManyFull(): boolean {
     const { configuration } = this.#put;
-    // Waiting for one replica is useless if the others are full.
-    if (this.#number === configuration.number && !reaches(configuration, writeNeed, this.#mayHaveRoom)) return false;
-    const timeoutMs = Math.max(this.#stores.retryTimeoutMs, this.#awaitsRoom ? FREEING_WAIT_MS : 0);
+    return this.#number === configuration.number && !reaches(configuration, writeNeed, this.#mayHaveRoom);
+  }
+
+  #wanted(): boolean {
+    if (this.#areTooManyFull()) return false;
+    const timeoutMs = Math.max(this.#stores.retryTimeoutMs, this.#makingRoom.size > 0 ? FREEING_WAIT_MS : 0);
     return !this.#isDurable && !this.#abort.signal.aborted && this.ageMs < timeoutMs;
   }
 
   #copyEnded(node: NodeNumber): void {
     this.#underWay.delete(node);
     if (this.#underWay.size > 0) return;
+    // Otherwise a replica that was not waited for would turn a lack of space into an outage.
+    if (this.#areTooManyFull())
+      for (const [node, cause] of this.#makingRoom) if (this.#mayHaveRoom.has(node)) this.#tally.no(node, cause, "STORAGE_FULL");
     if (!this.#isDurable) this.#reject(withComingSpace(this.#tally.unavailable(this.#put.what), this.#comingSpace));
     this.#end(!this.#abort.signal.aborted);
   }
