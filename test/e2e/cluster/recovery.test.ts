@@ -183,7 +183,7 @@ test.if(LONG)("a backup is made under load, and the DataNodes complete it after 
     }
   })();
   await fails(cluster, Exit.LOCAL, ["backup", "--map-only", join(files.path, "missing/dir")]);
-  expect((await doctorOf(cluster)).backup.words).toContain("no backup of");
+  expect((await doctorOf(cluster)).backup.words).toContain("no copy of the cluster map");
   const [row] = await cluster.rows<{ nodes: number; generation: number; sizeBytes: number }>(["backup", "--map-only", file]);
   expect(row).toMatchObject({ nodes: 3, generation: 1 });
   await cluster.ok(["backup", "--map-only", file]); // replaces the file
