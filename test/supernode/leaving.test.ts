@@ -56,6 +56,9 @@ describe("a drain", () => {
       const status = await cluster.until(cluster.superNode.status({ eventual: true }));
       expect(status.nodes[1]).toMatchObject({ partitions: 0, files: 0, node: { standing: Standing.DRAINING } });
 
+      // Only a report under the current map proves that the node holds no shards.
+      const { generation: mapGeneration, version: mapVersion } = cluster.superNode.map;
+      await cluster.superNode.heartbeat(heartbeat(2, { mapGeneration, mapVersion }));
       await leave(cluster, 2, LeaveStep.REMOVE);
       expect(cluster.superNode.map.nodes.map(({ number }) => number)).toEqual([1, 3, 4]);
       expect(await refusal(cluster.superNode.heartbeat(heartbeat(2)))).toContain("DISK_REFUSED");
