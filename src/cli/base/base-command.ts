@@ -407,6 +407,7 @@ export abstract class ClientCommand extends QdfsCommand {
         CLUSTER_UNREACHABLE: "`qdfs doctor` works without a SuperNode, and says how to start it", // some server has let us connect
         CLUSTER_WAITING: howToComplete(client.map) ?? salvage,
         QUORUM_UNAVAILABLE: salvage ?? (error.details.hasDamage ? IF_DAMAGED : undefined),
+        LISTING_INCOMPLETE: salvage,
         NODE_UNREACHABLE: salvage,
         NODE_SILENT: salvage,
         WRONG_STATE: this.changesCluster ? salvage : undefined,
