@@ -10,6 +10,7 @@ import { connect } from "../../../src/library.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { canMount, TestMount } from "../../frontends/mount/harness.ts";
+import { pythonWithCryptography } from "../../host/backup/python.ts";
 import { ask, copyOf, KEY_A, KEY_B, uploadInParts, withKey } from "../../support/customer-keys.ts";
 import { builtBinary, bytesOf, fails, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
@@ -165,7 +166,14 @@ describe.if(LONG)("objects with a client's key", () => {
     await cluster.ok(["backup", "--to", target, "--init", ...key]);
     const restore = ["restore-backup", "--from", target, ...key];
     await using other = await startCluster(ONE_NODE);
-    const extracted = await runCommand("python3", [join(target, "read.py"), target, newDir(), ...key, "--path", "/data"]);
+    const extracted = await runCommand(pythonWithCryptography(), [
+      join(target, "read.py"),
+      target,
+      newDir(),
+      ...key,
+      "--path",
+      "/data",
+    ]);
     expect([extracted.exit, extracted.stderr]).toEqual([1, expect.stringMatching(/small.*SSE-C/)]);
 
     await other.ok(restore);
