@@ -79,6 +79,8 @@ export interface ErasedFile {
   readonly path: Path;
   /** The tombstone's ballot. */
   readonly ballot: Ballot;
+  /** When the tombstone was written; 0 if the head has no version. It is not stored. */
+  readonly deletedAtMs?: number;
 }
 
 /** What was erased in a partition (register/erased.ts). */

@@ -10,6 +10,12 @@ function bug(name: string, wrong: string, test: string, ...edits: Edit[]): UnitT
 }
 
 export const PAST_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
+  bug(
+    "short-lived-file-overlooked",
+    "a file that is erased before the catalogue has seen it leaves no trace in the past (P19)",
+    "test/datanode/garbage/short-lived-files.test.ts",
+    { file: "src/datanode/replica/erase-executor.ts", find: "head.current.writtenAtMs", replace: "0" },
+  ),
   bug("view-without-window", "a view answers for a time outside the window", VIEW_TEST, {
     file: "src/frontends/s3/gateway/views.ts",
     find: "if (exactness.isExact) return;",

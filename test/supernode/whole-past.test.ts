@@ -34,7 +34,17 @@ test("the expiry of a tombstone counts from the deletion, also if a slow replica
   expect([open().past.sinceMs("/photos"), open().past.sinceMs("/other")]).toEqual([Math.max(beganMs, deletedAtMs), beganMs]);
 });
 
-test("an erased file that was never listed counts as lost only if the SuperNode was away", async () => {
+test("a file that came and went between two reads of the log counts from its deletion, also after an earlier one", async () => {
+  const { runtime, report, catalogue, beganMs } = await started();
+  runtime.advance(1_000);
+  report(catalogue, 1, { ...ERASURE, deletedAtMs: beganMs + 500 });
+  expect(catalogue.past.sinceMs("/photos")).toBe(beganMs + 500);
+  report(catalogue, 1, { path: ERASURE.path, ballot: ballot(6), head: deletedHead(2, 1) });
+  report(catalogue, 1, { ...ERASURE, ballot: ballot(9), deletedAtMs: beganMs + 900 });
+  expect(catalogue.past.sinceMs("/photos")).toBe(beganMs + 900);
+});
+
+test("without the time of its deletion, an erased file that was never listed counts as lost only if the SuperNode was away", async () => {
   const { runtime, report, catalogue, beganMs } = await started();
   runtime.advance(1_000);
   report(catalogue, 1, { ...ERASURE, path: "/photos/never-written" });

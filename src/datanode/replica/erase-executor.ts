@@ -64,7 +64,7 @@ export class EraseExecutor {
     const stamp = head === undefined ? forgotten : Math.max(forgotten, newestStamp(head));
     batch.erasures.push({ partition, ...this.#erasures.raise(partition, { floor: ballot, forgotten: stamp }) });
     if (exactly) {
-      batch.erased.push({ path, ballot });
+      batch.erased.push({ path, ballot, deletedAtMs: head.current.writtenAtMs });
       batch.staged.set(path, NOTHING);
     }
     batch.waiting.push({ entry, answer: { erased: { ready: true } } });

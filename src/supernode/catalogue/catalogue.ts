@@ -149,7 +149,8 @@ export class Catalogue {
       }
       const { ballot } = change;
       if (change.erased) {
-        if (wasAway && this.#isUnseen(change.path, ballot)) this.past.noteErased(change.path);
+        if (change.deletedAtMs) this.past.noteErased(change.path, change.deletedAtMs);
+        else if (wasAway && this.#isUnseen(change.path, ballot)) this.past.noteErased(change.path);
         this.erase(change.path, ballot);
         continue;
       }

@@ -2102,7 +2102,7 @@ function writeConfirmed(w: DirectWriter, m: Message): void {
   if (m.files != null) w.uint32(24).bool(m.files);
 }
 function readChange(r: StrictReader, outer: number): Message {
-  const m: Message = { sequence: 0, path: "", ballot: null, chosen: false, head: NO_BYTES, erased: false };
+  const m: Message = { sequence: 0, path: "", ballot: null, chosen: false, head: NO_BYTES, erased: false, deletedAtMs: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2112,6 +2112,7 @@ function readChange(r: StrictReader, outer: number): Message {
       case 32: m.chosen = r.bool(); break;
       case 42: m.head = r.bytes(); break;
       case 48: m.erased = r.bool(); break;
+      case 56: m.deletedAtMs = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -2126,6 +2127,7 @@ function writeChange(w: DirectWriter, m: Message): void {
   if (m.chosen != null) w.uint32(32).bool(m.chosen);
   if (m.head != null) w.uint32(42).bytes(m.head);
   if (m.erased != null) w.uint32(48).bool(m.erased);
+  if (m.deletedAtMs != null) w.uint32(56).uint64(m.deletedAtMs);
 }
 function readNodeHealth(r: StrictReader, outer: number): Message {
   const m: Message = { full: false, unreached: [], lacksShards: false };
