@@ -85,6 +85,12 @@ export const COORDINATOR_GUARD_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/datanode/replica/witness.ts", "test/datanode/membership/witness.test.ts", [
     ["a count without a disk is recorded", "if (node === 0 || latest === undefined) return;", "", "changes no record"],
   ]),
+  ...disabledGuards("src/datanode/replica/witness.ts", "test/datanode/membership/heard-counts.test.ts", [
+    ["a crash soon after a few puts loses their counts (P34)", "STORE_EVERY_MS = 10;", "STORE_EVERY_MS = 1_000;"],
+  ]),
+  ...disabledGuards("src/datanode/housekeeping.ts", "test/datanode/membership/heard-counts.test.ts", [
+    ["an idle DataNode never stores the last count that it has heard (P34)", "this.#parts.witness.isStoreDue", "false"],
+  ]),
   ...disabledGuards("src/supernode/membership/incarnations.ts", "test/supernode/incarnations.test.ts", [
     ["the map of a DataNode does not stop a copied SuperNode", 'problem === "copied"', "false", "that it contradicts"],
   ]),

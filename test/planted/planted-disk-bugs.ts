@@ -122,6 +122,9 @@ export const DISK_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/adapters/storage/datanode/logged-changes.ts", "test/adapters/storage/node-store.test.ts", [
     ["the change log hides an erasure once the name is used again (P19)", "undefined || newest > sequence", "undefined"],
   ]),
+  ...disabledGuards("src/adapters/storage/datanode/node-store.ts", "test/adapters/storage/node-store.test.ts", [
+    ["a crash keeps the evidence of a fork without the marks (P34)", "writes.heard !== undefined", "false", "records of other"],
+  ]),
   ...disabledGuards("src/adapters/storage/datanode/garbage-tables.ts", "test/adapters/storage/node-store.test.ts", [
     ["the change log forgets erasures although it has room for them", "if (this.#erased <= 2 * ERASED_KEPT_MAX) return;", ""],
   ]),

@@ -42,11 +42,11 @@ export const IDENTITY_BUGS: readonly PlantedBug[] = [
     seed: 50_337,
   },
   {
-    name: "idle-witness-forgets",
-    wrong: "a DataNode stores what it has heard of other disks only with a later commit, which an idle cluster never makes (P34)",
-    edits: [{ file: "src/datanode/housekeeping.ts", find: "this.#parts.witness.isStoreDue", replace: "false" }],
+    name: "busy-witness-forgets",
+    wrong: "a DataNode stores what it has heard of other disks so rarely that a crash after a few puts hides a rollback (P34)",
+    edits: [{ file: "src/datanode/replica/witness.ts", find: "STORE_EVERY_MS = 10;", replace: "STORE_EVERY_MS = 1_000;" }],
     recipe: "rollback",
-    seed: 1,
+    seed: 5,
   },
   {
     name: "fork-overwrites-witness",

@@ -28,8 +28,11 @@ import type { ClusterMap, HeardDisk, Hello, Run } from "../../core/wire/generate
 
 /**
  * The minimum interval between commits that also store the records of other disks. Each of those writes one more database page.
+ * It is short, because a crash loses what was heard since, and that may be the only evidence of a rollback.
  */
-const STORE_EVERY_MS = 1_000;
+const STORE_EVERY_MS = 10;
+/** If no commit has carried the records for this long, they get a commit of their own. */
+const OWN_COMMIT_AFTER_MS = 1_000;
 /** How many incarnations of a refused disk are recorded. Other DataNodes know one of the last, if the disk has served. */
 const REFUSED_RUNS_MAX = 4;
 /** How many incarnations a record lists. Two records can be compared as long as they have one in common. */
@@ -203,13 +206,14 @@ export class Witness implements DiskWitness {
   pendingWrites(): Partial<NodeWrites> | undefined {
     const nowMs = this.#runtime.clock.monotonicMs();
     if (nowMs - this.#keptMs < STORE_EVERY_MS) return undefined;
-    this.#keptMs = nowMs;
-    return this.unstored() ?? {};
+    const writes = this.unstored();
+    if (writes !== undefined) this.#keptMs = nowMs;
+    return writes;
   }
 
   /** Whether the records need a commit of their own, because no other commit has stored them in time. */
   get isStoreDue(): boolean {
-    return this.#runtime.clock.monotonicMs() - this.#keptMs >= STORE_EVERY_MS && this.unstored() !== undefined;
+    return this.#runtime.clock.monotonicMs() - this.#keptMs >= OWN_COMMIT_AFTER_MS && this.unstored() !== undefined;
   }
 
   /** The records of other disks, if they differ from those on disk. Storing them does not raise the commit count. */

@@ -21,7 +21,14 @@ import { compareBallots, formatBallot, isAbsent } from "../../core/register/ball
 import { headAlone, NO_VERSION } from "../../core/register/head.ts";
 import type { CatalogueStore, CatalogueWrites, HeardCommits, ListedFile } from "../../core/supernode-ports.ts";
 import { headCodec } from "../../core/wire/codec.ts";
-import { type Ballot, type ChangeBatch, type ClusterMap, type Held, Kind } from "../../core/wire/generated/messages.ts";
+import {
+  type Ballot,
+  type Change,
+  type ChangeBatch,
+  type ClusterMap,
+  type Held,
+  Kind,
+} from "../../core/wire/generated/messages.ts";
 import { type HeadSummary, summarizeHead } from "../../core/wire/head-summary.ts";
 import { FollowedLog } from "./followed-log.ts";
 import { PendingFile } from "./pending-file.ts";
@@ -148,14 +155,9 @@ export class Catalogue {
         continue;
       }
       const { ballot } = change;
-      if (change.erased) {
-        if (change.deletedAtMs) this.past.noteErased(change.path, change.deletedAtMs);
-        else if (wasAway && this.#isUnseen(change.path, ballot)) this.past.noteErased(change.path);
-        this.erase(change.path, ballot);
-        continue;
-      }
-      if (!this.#report(change.path, node, ballot, change.chosen, change.head)) continue;
-      log.push(change.sequence, change.path, ballot);
+      if (change.erased) this.#takeErasure(change, wasAway);
+      else if (this.#report(change.path, node, ballot, change.chosen, change.head))
+        log.push(change.sequence, change.path, ballot);
     }
     // If all erasures that the log retains were new to us, the log may have dropped others that we never saw. That does not
     // matter when an empty catalogue reads the log for the first time.
@@ -164,6 +166,13 @@ export class Catalogue {
     const complete = batch.changes.length < CHANGES_MAX;
     log.readThrough(batch.through, batch.current, complete, this.#runtime.clock.monotonicMs());
     if (this.hasReady) this.#onWaiting();
+  }
+
+  /** An erasure has no time if its head had no version, or if the DataNode has forgotten the time. */
+  #takeErasure({ path, ballot, deletedAtMs }: Change, wasAway: boolean): void {
+    if (deletedAtMs) this.past.noteErased(path, deletedAtMs);
+    else if (wasAway && this.#isUnseen(path, ballot)) this.past.noteErased(path);
+    this.erase(path, ballot);
   }
 
   /** Whether nothing is known of an erased file. It may have been written, deleted and erased while no log was read. */

@@ -139,7 +139,7 @@ export interface Recipe {
   readonly mounts?: boolean;
   /** After the operations, reports and commands that wait are compared with reality. The cluster has one or three SuperNodes. */
   readonly reports?: boolean;
-  /** After the operations, one of three machines is rolled back in the idle cluster (rollback.ts). */
+  /** After the operations, one of three machines is rolled back (rollback.ts). */
   readonly rollsBack?: boolean;
 }
 
@@ -657,7 +657,7 @@ export const RECIPES: readonly Recipe[] = [
   {
     ...BASE,
     name: "rollback",
-    summary: "an idle cluster loses power, one machine is put back to a snapshot, and the machines start in any order",
+    summary: "a cluster loses power, one machine is put back to a snapshot, and the machines start in any order",
     weights: {},
     faults: [0, 0],
     links: GOOD_LINKS,

@@ -1,7 +1,7 @@
 /**
- * Rolls a machine back in an idle cluster (P34). Each of three machines has a SuperNode and a DataNode. While one is away, the
- * other two acknowledge a put. They lose power, and one of them is put back to a snapshot from before the put. In every boot
- * order, only that disk may be refused, and the doctor's advice must keep the put. After a fork, the restore must also keep
+ * Rolls a machine back (P34). Each of three machines has a SuperNode and a DataNode. While one is away, the other two acknowledge
+ * a put. They lose power, after a pause or just after another put, and one of them is put back to an earlier snapshot. In every
+ * boot order, only that disk may be refused, and the doctor's advice must keep the put. After a fork, the restore must also keep
  * the changes of files that the rolled-back side has only read or repaired, and list the files that both sides have changed.
  *
  * This has a cluster of its own, because a fork breaks the invariants that all other runs check.
@@ -38,6 +38,8 @@ const BOOT_ORDERS: readonly (readonly Role[])[] = [
 const INTERLUDES = ["nothing", "new map", "restart"] as const;
 /** By then, a DataNode has stored what it has heard. */
 const IDLE_MS = 3_000;
+/** By then, the replicas know that a put was chosen. */
+const CHOSEN_MS = 50;
 /** Long enough for an election, and for DataNodes to join or to count as down. */
 const SETTLE_MS = 8_000;
 const CALL_MS_MAX = 60_000;
@@ -95,7 +97,8 @@ class Rollback {
 
   run(seed: number): void {
     const order = BOOT_ORDERS[seed % BOOT_ORDERS.length] ?? [];
-    this.#loseAPut(INTERLUDES[Math.floor(seed / BOOT_ORDERS.length) % INTERLUDES.length] ?? "nothing");
+    const interlude = INTERLUDES[Math.floor(seed / BOOT_ORDERS.length) % INTERLUDES.length] ?? "nothing";
+    this.#loseAPut(interlude, stream(seed, "power").unit() < 0.5);
     const { current, stale } = this.#machines;
     const chance = stream(seed, "fork");
     // A SuperNode that rebuilds its catalogue may settle old values at higher ballots.
@@ -154,7 +157,7 @@ class Rollback {
   }
 
   /** Ends with all machines off, and with the stale one put back. */
-  #loseAPut(interlude: (typeof INTERLUDES)[number]): void {
+  #loseAPut(interlude: (typeof INTERLUDES)[number], isSudden: boolean): void {
     const cluster = this.#cluster;
     const { runtime } = cluster;
     const { current, stale, away } = this.#machines;
@@ -178,7 +181,8 @@ class Rollback {
     });
     this.#call((client) => client.remove(DELETED));
     for (const path of [BUSY, OVERWRITTEN, EARLIER, CONTESTED]) this.#put(path, "new");
-    runtime.advance(IDLE_MS);
+    runtime.advance(isSudden ? CHOSEN_MS : IDLE_MS);
+    if (isSudden) this.#put("/d/last", "new");
     this.#switchOff(current);
     this.#switchOff(stale);
     stale.dataHost.disk = disk;

@@ -87,6 +87,19 @@ test("a crash may keep an unacknowledged commit, and forgets chosen marks that w
   expect([store.diskState.ceiling, store.register("/a")?.chosen, store.register("/b")?.chosen]).toEqual([7, true, false]);
 });
 
+test("a commit that stores the records of other disks also saves the chosen marks (P34)", async () => {
+  const { store, path, dispose } = inFile();
+  await store.commit(writes({ accepts: [acceptOf("/a", 1), acceptOf("/b", 1)] }));
+  store.choose("/a", ballotOf(1));
+  await store.commit(writes({ heard: [{ node: 2, diskId: "disk-2", run: "r", commits: 5 }] }));
+  const crashed = join(temporary(), "node.db");
+  for (const suffix of ["", "-wal"]) copyFileSync(path + suffix, crashed + suffix);
+  dispose();
+  const reopened = SqliteNodeStore.open(crashed, "disk-1");
+  expect(["/a", "/b"].map((file) => reopened.register(file)?.chosen)).toEqual([true, false]);
+  reopened.close();
+});
+
 test("the store in memory shows nothing of a commit before it is flushed, either", async () => {
   const { due, timers } = handTimers();
   const store = new MemoryNodeStore({ timers });

@@ -62,46 +62,57 @@ else {
   for (const [name, variant] of Object.entries(USUAL)) test.concurrent.if(LONG)(name, () => play(variant));
 }
 
-test.concurrent.if(LONG).each(["was stopped", "was killed", "has lost its marks"])(
-  "an older disk is refused by a SuperNode that was away, however much it has written meanwhile (its peer %s)",
-  async (ending) => {
+const ENDINGS = ["was stopped", "was killed", "has lost its marks"];
+
+test.concurrent.if(LONG).each(ENDINGS.flatMap((ending) => ["untouched", "settled"].map((file) => [ending, file])))(
+  "an older disk is refused by a SuperNode that was away, however much it has written meanwhile (its peer %s, the file is %s)",
+  async (ending, file) => {
     await using cluster = await startCluster();
     const [first, second, third] = [cluster.node(0), cluster.node(1), cluster.node(2)];
     const [disk, backup] = [join(cluster.dir, "dn1"), join(cluster.dir, "backup")];
-    await putText(cluster, "/f", "one");
-    await third.stop();
+    const forgetMarks = (directory: string) => {
+      using database = new Database(join(cluster.dir, directory, "node.db"));
+      database.run("DELETE FROM meta WHERE name = 'chosen'");
+    };
+    // If the third DataNode lacks the file, a read on the rolled-back side settles it, and so gives it the highest ballot.
+    if (file === "settled") await third.stop();
+    await cluster.ok(["put", "-", "/f", "--ack", file === "settled" ? "2" : "3"], { stdin: "one" });
+    if (file === "untouched") await third.stop();
     first.signal("SIGSTOP");
     cpSync(disk, backup, { recursive: true });
     first.signal("SIGCONT");
     for (const text of ["two", "three"]) await putText(cluster, "/f", text);
     await cluster.ok(["ls", "/"]);
     await Promise.all([cluster.supernode.stop(), first.stop(), second.stop(ending === "was killed" ? "SIGKILL" : "SIGTERM")]);
-    if (ending === "has lost its marks") {
-      using database = new Database(join(cluster.dir, "dn2", "node.db"));
-      database.run("DELETE FROM meta WHERE name = 'chosen'");
-    }
+    if (ending === "has lost its marks") forgetMarks("dn2");
     rmSync(disk, { recursive: true });
     renameSync(backup, disk);
+    if (file === "settled") forgetMarks("dn1");
 
     // Nobody who knows better runs now.
     await Promise.all([first.start(), third.start()]);
     const others = Array.from({ length: 8 }, (_, index) => `/other-${index}`);
     for (const path of others) await cluster.ok(["put", "-", path, "--supernode", third.ready.grpc], { stdin: "x" });
+    if (file === "settled") await cluster.ok(["cat", "/f", "--supernode", third.ready.grpc]);
     await cluster.supernode.start();
     await until(() => !first.running, "the older disk is refused");
     expect(first.stderr()).toContain("put back to an older copy");
     await second.start();
 
     // The history has forked. If a crash has lost the mark that "three" is chosen, the read needs both sides, which stay apart.
+    // A settled file has the highest ballot, so the read may return it. But no repair may carry it to the other side.
     const read = await cluster.run(["cat", "/f"]);
-    if (ending !== "was stopped" && read.exit === Exit.UNAVAILABLE) expect(read.stderr).toContain("history has forked");
-    else expect([read.exit, read.stdout.toString()], read.stderr).toEqual([0, "three"]);
+    const mayFail = ending !== "was stopped" || file === "settled";
+    if (mayFail && read.exit === Exit.UNAVAILABLE) expect(read.stderr).toContain("history has forked");
+    else expect([read.exit, read.stdout.toString()], read.stderr).toEqual([0, file === "settled" ? "one" : "three"]);
+    const { findings } = JSON.parse((await cluster.run(["doctor", "--json"])).stdout.toString());
+    expect(findings.map(({ kind }) => kind)).toContain("forked");
 
     await Promise.all([cluster.supernode, second, third].map((server) => server.stop("SIGTERM")));
     await cluster.supernode.start("--restored");
     for (const node of cluster.nodes) await node.start();
     await cluster.waitFor(({ state, rebalance }) => state === "ok" && rebalance === null, 180_000);
-    expect(await textOf(cluster, "/f")).toBe("three");
+    expect([await textOf(cluster, "/f@2"), await textOf(cluster, "/f")]).toEqual(["two", "three"]);
     for (const path of others) expect(await textOf(cluster, path)).toBe("x");
   },
 );

@@ -55,8 +55,10 @@ export class ChosenMarks {
     return this.#unsaved > 0;
   }
 
-  get worthSaving(): boolean {
-    return this.#unsaved >= CHANGES_BETWEEN + this.#open.size;
+  /** `isPageWritten`: the commit writes to the marks' table anyway, so a short list costs nothing. */
+  isWorthSaving(isPageWritten: boolean): boolean {
+    const changes = this.#unsaved - this.#open.size;
+    return isPageWritten ? this.unsaved && changes >= -CHANGES_BETWEEN : changes >= CHANGES_BETWEEN;
   }
 
   /** The text to store. */

@@ -369,7 +369,8 @@ export class SqliteNodeStore implements NodeStore {
   #write(writes: NodeWrites): NodeCommit {
     const commit = this.#committing;
     assert(commit !== undefined, "a commit is in progress");
-    const saving = this.#marks.worthSaving;
+    // After a fork, the records of other disks reveal it, and the marks tell the restore which heads to keep (P34).
+    const saving = this.#marks.isWorthSaving(writes.heard !== undefined);
     const logBytes = logBytesOf(writes, this.#database.pageBytes);
     if (this.#database.isCheckpointDue(this.#dueBytes - logBytes)) this.#database.expectCheckpoint();
     try {

@@ -1,8 +1,8 @@
 /**
  * The node store in memory, for tests and the simulator. It behaves like SqliteNodeStore and can crash. A commit's transaction is
  * applied at once. Until its flush ends, `commitMs()` later, reads show the earlier registers, sequence, ceiling, map and chunks.
- * A crash undoes the transaction, or keeps it although no caller was told. It also loses the chosen marks that `maintain` has not
- * saved, and the new rows of chunks whose commits have skipped their flush (P70).
+ * A crash undoes the transaction, or keeps it although no caller was told. It also loses the chosen marks that are not saved yet,
+ * and the new rows of chunks whose commits have skipped their flush (P70).
  */
 
 import { assert, QdfsError } from "../../../core/base/errors.ts";
@@ -100,6 +100,7 @@ export class MemoryNodeStore implements NodeStore {
     const { timers, commitMs = () => 1 } = this.#options;
     return new Promise((resolve) => {
       if (writes.skipsFlush) this.#noteUnflushed(writes.chunks);
+      if (writes.heard !== undefined) this.rows.saveMarks();
       this.#write(writes);
       const flushing = { writes };
       this.#flushing = flushing;
