@@ -49,7 +49,7 @@ export const AUTO_PURGE_BUGS: readonly PlantedBug[] = [
   bug(
     "unfinished-put-purged",
     "the chunks of a slow put are taken for those of a dropped version",
-    1,
+    3,
     edit("auto-purge/dropped-chunks", 'put.stage === "finished"', "put.quietMs >= 3_000"),
   ),
   bug(

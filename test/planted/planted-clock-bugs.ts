@@ -27,7 +27,7 @@ export const CLOCK_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "wrong-clocks",
-    seed: 1,
+    seed: 2,
   },
   {
     name: "datanodes-vote-on-the-time",

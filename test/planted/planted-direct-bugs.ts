@@ -67,7 +67,7 @@ export const DIRECT_BUGS: readonly PlantedBug[] = [
     wrong: "the word of any writer spares its stripe the scrub's check (P68)",
     edits: [writers("caller !== undefined && isTrustedWriter(caller);", "caller !== undefined;")],
     recipe,
-    seed: 11_000_002,
+    seed: 11_000_009,
   },
 ];
 

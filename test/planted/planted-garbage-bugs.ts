@@ -32,7 +32,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 50_029,
+    seed: 50_021,
   },
   {
     name: "erased-without-a-floor",
@@ -59,7 +59,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 50_109,
+    seed: 50_011,
   },
   {
     name: "chunks-deleted-without-a-settle",
@@ -86,7 +86,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 50_235,
+    seed: 50_408,
   },
   {
     name: "kept-versions-collected",

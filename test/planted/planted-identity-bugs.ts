@@ -26,7 +26,7 @@ export const IDENTITY_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "copies",
-    seed: 50_059,
+    seed: 50_031,
   },
   {
     name: "older-copy-votes",
@@ -39,7 +39,7 @@ export const IDENTITY_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "copies",
-    seed: 50_337,
+    seed: 50_274,
   },
   {
     name: "busy-witness-forgets",

@@ -44,7 +44,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "grow",
-    seed: 50_085,
+    seed: 50_640,
   },
   {
     name: "chunks-left-behind",

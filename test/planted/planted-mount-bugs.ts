@@ -9,7 +9,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "open-without-head",
     "an open trusts what the mount knows of the file",
-    4,
+    5,
     "frontends/mount/open-files.ts",
     "let inline = await tree.refresh(node, calledMs, true);",
     "let inline = node.file?.draft.inline;",
@@ -17,7 +17,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "old-size-kept",
     "the kernel is not told that a file has changed, and reads up to its old size",
-    12,
+    13,
     "frontends/mount/tree.ts",
     "this.rebase(node, base); node.cache.contentChanged();",
     "this.rebase(node, base);",
@@ -25,7 +25,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "pinned-file-follows",
     "a file that is being written moves on to another writer's version",
-    50_086,
+    50_089,
     "frontends/mount/tree.ts",
     "if (node.isPinned || fileIdOf(version)",
     "if (fileIdOf(version)",
@@ -123,7 +123,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "rename-without-claim",
     "two mounts that rename one file both copy it (P47)",
-    17,
+    18,
     "client/files/rename-file.ts",
     "const claimed = await this.#claim(source);",
     "const claimed = source;",
@@ -131,7 +131,7 @@ export const MOUNT_BUGS: readonly PlantedBug[] = [
   bug(
     "short-listing-accepted",
     "a listing that may lack files is taken for complete",
-    50_015,
+    50_150,
     "frontends/mount/catalogue.ts",
     'if (page.incomplete === "") return page;',
     "if (page.entries.length >= 0) return page;",

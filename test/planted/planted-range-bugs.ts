@@ -29,7 +29,7 @@ export const RANGE_BUGS: readonly PlantedBug[] = [
     wrong: "a reader does not check the sections of a shard against their checksums (P72, I10)",
     edits: [{ file: READER, find: "=> matchSections(bytes, sections)", replace: "=> bytes.length > 0" }],
     recipe: "large-chunks",
-    seed: 11_000_000,
+    seed: 11_000_008,
   },
 ];
 

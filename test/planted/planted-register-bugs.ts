@@ -32,7 +32,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "lossy",
-    seed: 50_015,
+    seed: 50_019,
   },
   {
     name: "read-without-write-back",
@@ -45,7 +45,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_063,
+    seed: 50_205,
   },
   {
     name: "old-ballots-decide-reads",
@@ -93,7 +93,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 15,
+    seed: 16,
   },
   {
     name: "chosen-mark-before-w",
@@ -249,7 +249,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 7,
+    seed: 9,
   },
   {
     name: "any-promise-will-do",
@@ -262,7 +262,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 9,
+    seed: 10,
   },
   {
     name: "chosen-by-another-w",
@@ -289,7 +289,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "hot",
-    seed: 50_192,
+    seed: 50_157,
   },
   {
     name: "forgets-quietly",
@@ -347,7 +347,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 4,
+    seed: 6,
   },
   {
     name: "one-holder-too-few",
@@ -373,7 +373,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "hot",
-    seed: 50_002,
+    seed: 50_009,
   },
   {
     name: "stale-stamp-applied",
@@ -387,6 +387,6 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "lossy",
-    seed: 50_004,
+    seed: 50_019,
   },
 ];

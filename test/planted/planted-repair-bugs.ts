@@ -76,7 +76,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "disks",
-    seed: 13,
+    seed: 16,
   },
   {
     name: "kept-versions-left-out",
@@ -121,7 +121,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "divergence",
-    seed: 27,
+    seed: 50_010,
   },
   {
     name: "values-not-compared",

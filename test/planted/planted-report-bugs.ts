@@ -24,7 +24,7 @@ export const REPORT_BUGS: readonly PlantedBug[] = [
     wrong: "remove --dead returns as soon as the DataNode has left the map",
     edits: [{ file: GOALS, find: "row !== undefined || quorums.some(({ n }) => n < policy.n)", replace: "row !== undefined" }],
     recipe,
-    seed: 50_004,
+    seed: 50_060,
   },
   {
     name: "healthy-with-full-disks",

@@ -16,7 +16,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_106,
+    seed: 50_008,
   },
   {
     name: "folded-base-unchecked",
@@ -29,7 +29,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_028,
+    seed: 50_018,
   },
   {
     name: "folded-on-unchosen",
@@ -42,7 +42,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_076,
+    seed: 50_149,
   },
   {
     name: "next-not-promised",
@@ -55,7 +55,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_049,
+    seed: 50_023,
   },
   {
     name: "next-used-twice",
@@ -76,14 +76,14 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_023,
+    seed: 50_050,
   },
   {
     name: "folded-with-three-promises",
     wrong: "phase 1 is folded although R is greater than two (P24)",
     edits: [{ file: "src/core/register/folded.ts", find: "set.r === 2", replace: "set.r >= 2" }],
     recipe: "duels",
-    seed: 50_343,
+    seed: 50_004,
   },
   {
     name: "combined-before-chosen",
@@ -96,6 +96,6 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "hot",
-    seed: 50_047,
+    seed: 50_011,
   },
 ];

@@ -18,7 +18,7 @@ export const STRIPE_BUGS: readonly PlantedBug[] = [
     wrong: "a stripe is recorded when k holders have vouched (P40)",
     edits: [steps("if (vouching.size < shards.length) throw failure;", "if (vouching.size < code.k) throw failure;")],
     recipe: "three-shards",
-    seed: 4,
+    seed: 8,
   },
   {
     name: "stripe-of-an-earlier-code",
@@ -39,7 +39,7 @@ export const STRIPE_BUGS: readonly PlantedBug[] = [
     wrong: "on the way back to copies, a row is taken for a copy (P41)",
     edits: [steps("if (recorded.hasCopy) await stripeRecords.write(", "if (bytes.length > 0) await stripeRecords.write(")],
     recipe: "three-shards",
-    seed: 3,
+    seed: 5,
   },
   {
     name: "shard-deleted-with-one-stripe",

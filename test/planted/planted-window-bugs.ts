@@ -8,7 +8,7 @@ function bug(name: string, wrong: string, seed: number, ...edits: Edit[]): Plant
 }
 
 export const WINDOW_BUGS: readonly PlantedBug[] = [
-  bug("window-opens-before-the-caches", "a window opens before all DataNodes know that they must keep versions", 6, {
+  bug("window-opens-before-the-caches", "a window opens before all DataNodes know that they must keep versions", 9, {
     file: WINDOWS,
     find: "changeEverywhere(name, ({ keep }) => ({ keep: changed(keep) })",
     replace: "change(name, ({ keep }) => ({ keep: changed(keep) })",
