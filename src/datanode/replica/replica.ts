@@ -48,7 +48,7 @@ export interface ReplicaParts {
   readonly maps: ReplicaMaps;
   readonly onFatal: (error: unknown) => void;
   /** Returns additional writes for the next commit, which are not worth a commit of their own. */
-  readonly alongside?: (addsChunks: boolean) => Partial<NodeWrites> | undefined;
+  readonly alongside?: (addsChunks: boolean, hasAccepts: boolean) => Partial<NodeWrites> | undefined;
 }
 
 export class Replica {
@@ -363,7 +363,8 @@ export class Replica {
 
   #writes(batch: CommitBatch): NodeWrites | undefined {
     if (batch.isEmpty) return undefined;
-    const more = this.#alongside?.(batch.extra.some(({ chunks }) => chunks?.length));
+    const addsChunks = batch.extra.some(({ chunks }) => chunks?.length);
+    const more = this.#alongside?.(addsChunks, batch.accepts.length > 0);
     if (more !== undefined) batch.extra.push(more);
     if (batch.ceiling === undefined && this.#counter.wantsRoom) batch.ceiling = this.#counter.ceilingFor(this.#counter.ceiling);
     return batch.writes(this.#trimmer.takeTrims(), this.#counter.ceiling);

@@ -202,11 +202,14 @@ export class Witness implements DiskWitness {
     this.#keptMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** The changed records of other disks, for the next commit to store. Undefined until STORE_EVERY_MS have passed. */
-  pendingWrites(): Partial<NodeWrites> | undefined {
+  /**
+   * The records of other disks, for the next commit to store. Undefined until STORE_EVERY_MS have passed. A commit with accepts gets
+   * unchanged records, too, because the store saves its chosen marks with them.
+   */
+  pendingWrites(hasAccepts: boolean): Partial<NodeWrites> | undefined {
     const nowMs = this.#runtime.clock.monotonicMs();
-    if (nowMs - this.#keptMs < STORE_EVERY_MS) return undefined;
-    const writes = this.unstored();
+    if (this.#heard.size === 0 || nowMs - this.#keptMs < STORE_EVERY_MS) return undefined;
+    const writes = hasAccepts ? this.#writes() : this.unstored();
     if (writes !== undefined) this.#keptMs = nowMs;
     return writes;
   }
@@ -220,7 +223,11 @@ export class Witness implements DiskWitness {
   unstored(): Partial<NodeWrites> | undefined {
     const [heard, stored] = [this.#records(), this.#store.diskState.heard];
     const isStored = heard.length === stored.length && heard.every((record, at) => isSameRecord(record, stored[at]));
-    return isStored ? undefined : { heard: heard.map((record) => ({ ...record })) };
+    return isStored ? undefined : this.#writes();
+  }
+
+  #writes(): Partial<NodeWrites> {
+    return { heard: this.#records().map((record) => ({ ...record })) };
   }
 
   #records(): readonly HeardDisk[] {

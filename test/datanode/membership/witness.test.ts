@@ -49,6 +49,14 @@ test("a witness asks for a commit until its records are stored, and not for a co
   expect([disks.isStoreDue, store.commits]).toEqual([false, 0]);
 });
 
+test("records that are stored already go only into commits with accepts, which save the chosen marks with them", async () => {
+  const store = new MemoryNodeStore();
+  const disks = witnessOf(1, expect.unreachable, { store });
+  disks.heard(hello(ORIGINAL), 20);
+  await store.commit({ accepts: [], trims: [], chunks: [], droppedChunks: [], ...disks.unstored() });
+  expect([disks.pendingWrites(false), disks.pendingWrites(true)]).toMatchObject([undefined, { heard: [{ commits: 20 }] }]);
+});
+
 test("a witness reports and stores a rolled-back disk until the newest directory serves again", () => {
   const disks = witness();
   disks.heard(hello(ORIGINAL), 15);
