@@ -9,10 +9,10 @@ const REFUSALS = {
   down: new QdfsError("NODE_UNREACHABLE", "connection refused"),
 };
 
-/** Stores a chunk on two replicas, which both must take it. Each gives its answers in turn, and then repeats the last one. */
+/** Stores a chunk on replicas of which two must take it. Each gives its answers in turn, and then repeats the last one. */
 function outcomeOf(...answers: string[][]): Promise<string> {
   const stores = {
-    retryTimeoutMs: 0,
+    retryTimeoutMs: answers.length > 2 ? 30_000 : 0,
     lags: () => false,
     async put(node) {
       const own = answers[node - 1];
@@ -21,7 +21,7 @@ function outcomeOf(...answers: string[][]): Promise<string> {
       return { checksum: "sum" };
     },
   };
-  const configuration = { number: 1, sets: [{ nodes: [1, 2], w: 2, r: 1 }] };
+  const configuration = { number: 1, sets: [{ nodes: answers.map((_, at) => at + 1), w: 2, r: answers.length - 1 }] };
   const chunk = { chunk: "c", owner: "/a", bytes: new Uint8Array(1), checksum: "sum", configuration, what: "chunk 0 of /a" };
   return new ChunkPut(stores, realRuntime("quiet"), chunk).durable.then(
     () => "stored",
@@ -41,4 +41,14 @@ test.each([
 
 test("the refusal of a chunk quotes the last answer of each replica", async () => {
   expect(await outcomeOf(["purging", "full"], ["purging"])).toEndWith("(dn-1: no room; dn-2: deleted data is being purged)");
+});
+
+test("while a replica is down, a full one is asked again, and stores the chunk once it has room", async () => {
+  expect(await outcomeOf(["stored"], ["full", "full", "stored"], ["down"])).toBe("stored");
+});
+
+test("a full replica is not asked again while the others are only making room", async () => {
+  const full = ["full", "stored", "stored"];
+  expect(await outcomeOf(["stored"], full, ["purging", "purging", "stored"])).toBe("stored");
+  expect(full).toEqual(["stored", "stored"]);
 });

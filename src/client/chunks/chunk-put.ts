@@ -136,7 +136,16 @@ export class ChunkPut {
       }
       await sleep(this.#runtime.timers, backoffMs(this.#runtime.random, RETRY_BASE_MS, tries, RETRY_MAX_MS));
       if (!this.#wanted()) return;
+      if (!this.#makingRoom.has(node)) this.#retryFull();
     }
+  }
+
+  /** While the chunk waits for a replica that does not answer, one that was full may get room, and can then take its place. */
+  #retryFull(): void {
+    const { configuration } = this.#put;
+    if (this.#number !== configuration.number) return;
+    for (const node of replicasOf(configuration))
+      if (!this.#mayHaveRoom.has(node) && !this.#underWay.has(node)) this.#start(node);
   }
 
   /**
@@ -157,6 +166,7 @@ export class ChunkPut {
 
   #copied(node: NodeNumber): void {
     this.#tally.yes(node);
+    this.#mayHaveRoom.add(node);
     if (this.#isDurable || this.#tally.vote() !== "won") return;
     this.#isDurable = true;
     this.#resolve();
