@@ -74,6 +74,17 @@ describe.if(LONG)("installation with npm", () => {
     expect(await user.run("git reset --quiet HEAD^; git status --porcelain", "qdfs")).toBe("");
   });
 
+  test("Ctrl-C lets the cluster of npm start stop in order, although npm passes the signal on", async () => {
+    // With job control, the job has a process group of its own, to which a terminal would send the signal.
+    const said = await userWithClone().run(
+      `set -m; npm start -- --temp --port 0 --no-s3 --json > ~/said 2>&1 &
+      until grep -q '"ready"' ~/said; do kill -0 $!; sleep 0.1; done
+      kill -INT -- -$!; wait $!; cat ~/said`,
+      "qdfs",
+    );
+    expect(said).toContain("SIGTERM, stopping");
+  });
+
   test("a clone gives the command globally, also in place of a link to it", async () => {
     const user = userWithClone();
     const linked = guide("clone").replace("--install-links", "--ignore-scripts");

@@ -47,9 +47,19 @@ export function watchSignals(format: () => FailureFormat): void {
   }
 }
 
-/** From now on `handler` handles the signals, until the process ends. */
+/** Under `npm start` or `npx`, one Ctrl-C arrives twice within this time: from the terminal, and from npm. */
+const REPEATED_MS = 500;
+
+/** From now on `handler` handles the signals, until the process ends. A signal that is repeated at once counts only once. */
 export function takeSignals(handler: (signal: Stop) => void): void {
-  for (const signal of STOPS) process.on(signal, () => handler(signal));
+  for (const signal of STOPS) {
+    let takenMs = Number.NEGATIVE_INFINITY;
+    process.on(signal, () => {
+      if (performance.now() - takenMs < REPEATED_MS) return;
+      takenMs = performance.now();
+      handler(signal);
+    });
+  }
 }
 
 /** Resolves on the first signal. The second one calls `kill` and ends the process at once. */
