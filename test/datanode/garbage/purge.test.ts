@@ -232,6 +232,16 @@ test("a purge works on full disks, also for files whose current version is small
   expect([await versions("/f"), chunks()]).toEqual([[2], 0]);
 });
 
+test("a purge counts the old versions that the usage counts, and no deletions between them", async () => {
+  const { client, until } = await startSmall();
+  await until(client.put("/f", SMALL));
+  await until(client.remove("/f"));
+  await until(client.put("/f", SMALL));
+  const { reclaimable } = await until(client.usage("/", { reclaimable: true }));
+  expect(reclaimable.find(({ why }) => why === "old-versions").count).toBe(1);
+  expect(await until(client.purge("/", ALL))).toMatchObject({ oldVersions: 1 });
+});
+
 test("a put that is under way survives a purge, unless uploads are purged", async () => {
   const { cluster, client, until, bytes, chunks } = await startSmall();
   const begin = (path: string, options: object) => {

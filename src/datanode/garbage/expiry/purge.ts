@@ -108,10 +108,10 @@ export class Purge {
     this.mayHaveOldNames ||= isInTrash && mayHaveMoved(head);
     const moved = isMovedAway(head) ? head.history.find(({ tombstone }) => !tombstone) : undefined;
     const count = (dropped: readonly Version[]): void => {
-      for (const { version, sizeBytes } of dropped) {
+      for (const { version, sizeBytes, tombstone } of dropped) {
         const kind = isInTrash ? "trashBytes" : version === moved?.version ? "movedBytes" : "oldVersionBytes";
         counts[kind] += sizeBytes;
-        if (kind === "oldVersionBytes" && !isMarker(path)) counts.oldVersions += 1;
+        if (kind === "oldVersionBytes" && !tombstone && !isMarker(path)) counts.oldVersions += 1;
       }
     };
     let isWhole = true;
