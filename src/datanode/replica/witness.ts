@@ -203,8 +203,8 @@ export class Witness implements DiskWitness {
   }
 
   /**
-   * The records of other disks, for the next commit to store. Undefined until STORE_EVERY_MS have passed. A commit with accepts gets
-   * unchanged records, too, because the store saves its chosen marks with them.
+   * The records of other disks, for the next commit to store. Undefined until STORE_EVERY_MS have passed. A commit with accepts
+   * gets unchanged records, too, because the store saves its chosen marks with them.
    */
   pendingWrites(hasAccepts: boolean): Partial<NodeWrites> | undefined {
     const nowMs = this.#runtime.clock.monotonicMs();
