@@ -108,6 +108,7 @@ export function arrangeDrives(directories: readonly string[]): Drives {
   const roots = sets.flatMap(({ drives }) => drives.map(({ root }) => root));
   if (roots[0] === undefined || directories.length > ids.length) {
     const blank = directories.findLast((root) => !roots.includes(root));
+    if (blank !== undefined && !existsSync(blank)) throw refusal(`${blank} does not exist`, ALL_DRIVES);
     const message = `${blank} has no valid ${SYSTEM}/format.json, so it is not a complete directory of MinIO`;
     throw refusal(message, directories.length > 1 ? ALL_DRIVES : `${ALL_DRIVES}. Or ${FROM_RUNNING}`);
   }

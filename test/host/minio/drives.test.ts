@@ -55,6 +55,11 @@ async function check(roots: string[]) {
   };
 }
 
+test("a directory that does not exist is named as such", () => {
+  const missing = join(import.meta.dir, "no-such-drive");
+  expect(() => openDrives([missing])).toThrow(`${missing} does not exist`);
+});
+
 test("any three of the six shards that MinIO 2025-01 wrote give the content", () => {
   const hex = ["48656c6c6f", "2c20736861", "7264730000", "16216c040e", "d371d63960", "b734c93d6e"];
   for (let chosen = 0; chosen < 64; chosen += 1) {
