@@ -9,6 +9,7 @@ import { startHttpServer } from "../../../src/adapters/transport/http/server.ts"
 import { consoleLink, isOwnSocket, Owner } from "../../../src/adapters/transport/owner/owner.ts";
 import { canNameUsers, userOfClient, userOfListener } from "../../../src/adapters/transport/owner/socket-users.ts";
 import { expectTokens, findToken, tokenHeaders, writeToken } from "../../../src/adapters/transport/owner/tokens.ts";
+import { freePort } from "../../../src/tools/free-port.ts";
 import { until } from "../../support/patience.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 
@@ -72,7 +73,7 @@ describe.if(canNameUsers())("the kernel", () => {
         await once(socket.resetAndDestroy(), "close");
         return { status, port };
       };
-      const first = await ask();
+      const first = await ask(${await freePort()});
       process.setuid(65533);
       const second = await ask(first.port);
       console.log(first.status, second.status, first.port === second.port);`;
