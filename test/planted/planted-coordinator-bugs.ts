@@ -91,6 +91,9 @@ export const COORDINATOR_GUARD_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/datanode/housekeeping.ts", "test/datanode/membership/heard-counts.test.ts", [
     ["an idle DataNode never stores the last count that it has heard (P34)", "this.#parts.witness.isStoreDue", "false"],
   ]),
+  ...disabledGuards("src/datanode/reconciler/chunk-repair.ts", "test/datanode/repair/shared-chunks.test.ts", [
+    ["a check passes over a chunk that arrives for another file", "await chunks.awaitArrival(chunk);", "return;"],
+  ]),
   ...disabledGuards("src/supernode/membership/incarnations.ts", "test/supernode/incarnations.test.ts", [
     ["the map of a DataNode does not stop a copied SuperNode", 'problem === "copied"', "false", "that it contradicts"],
   ]),

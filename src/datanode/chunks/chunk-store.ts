@@ -10,13 +10,14 @@
 
 import { once } from "../../core/base/bytes.ts";
 import { checksumOf } from "../../core/base/checksum.ts";
+import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { codeOf, ignoreFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { ChunkId, Path } from "../../core/base/ids.ts";
 import type { AllocateBytes } from "../../core/base/memory/buffer-pool.ts";
 import { isUpload } from "../../core/base/register-name.ts";
 import { chunkPartitionOf } from "../../core/cluster/map/map.ts";
 import type { ChunkFiles, ChunkRow, NodeStore } from "../../core/datanode-ports.ts";
-import { CHUNK_BYTES_MAX } from "../../core/limits.ts";
+import { CHUNK_BYTES_MAX, CHUNK_STALL_MS } from "../../core/limits.ts";
 import type { BulkHandler, ChunkBody, OpenedChunk, Receipt, Runtime } from "../../core/ports.ts";
 import { chunkId } from "../../core/wire/extents.ts";
 import type { ChunkAt, Confirm, RecordedStripe } from "../../core/wire/generated/messages.ts";
@@ -96,6 +97,12 @@ export class ChunkStore implements Omit<BulkHandler, "metrics"> {
 
   isArriving(chunk: ChunkId): boolean {
     return this.#arriving.has(chunk);
+  }
+
+  /** Resolves when the transfer in progress has ended, in whatever way, or has lasted too long to wait for it. */
+  async awaitArrival(chunk: ChunkId): Promise<void> {
+    const ended = this.#arriving.get(chunk)?.catch(() => undefined); // the sender handles a failure
+    if (ended !== undefined) await withTimeout(this.#parts.runtime.timers, CHUNK_STALL_MS, ended);
   }
 
   #countTransfer(): void {
