@@ -88,8 +88,13 @@ function sorted(entries: readonly AuditEntry[]): readonly AuditEntry[] {
  * @throws QdfsError WRONG_STATE: the cluster is open; ACCESS_DENIED
  */
 export async function* auditEntries(holder: MapHolder, sinceMs: number, onMissing: OnMissing): AsyncGenerator<AuditEntry> {
-  const logs = serversOf(holder).map((server) => entriesOf(server, sinceMs, onMissing));
-  const heads = await Promise.all(logs.map(async (log) => ({ log, entry: (await log.next()).value })));
+  // After a refusal, the caller closes the client. The requests that this aborts say nothing about their servers.
+  let isRefused = false;
+  const logs = serversOf(holder).map((server) => entriesOf(server, sinceMs, (...why) => isRefused || onMissing(...why)));
+  const heads = await Promise.all(logs.map(async (log) => ({ log, entry: (await log.next()).value }))).catch((error: unknown) => {
+    isRefused = true;
+    throw error;
+  });
   for (;;) {
     let first: (typeof heads)[number] | undefined;
     for (const head of heads) if (head.entry && (!first?.entry || head.entry.time < first.entry.time)) first = head;
