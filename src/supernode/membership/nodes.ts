@@ -37,8 +37,8 @@ export class DialedNodes implements Nodes {
   readonly #runtime: Pick<Runtime, "clock" | "timers" | "rest">;
   readonly #checkMap: Credentials["checkMap"] | undefined;
   readonly #time: ReportedTime | undefined;
-  /** Whether any DataNode has answered this process. */
-  #hasAnswer = false;
+  /** The incarnation that each DataNode had in the map when it last answered this process. */
+  readonly #answeredAs = new Map<NodeNumber, string | undefined>();
 
   /** `checkMap` verifies the signature of a map; it is undefined in an open cluster. `time` is told the DataNodes' time. */
   constructor(
@@ -74,8 +74,9 @@ export class DialedNodes implements Nodes {
 
   async call(number: NodeNumber, configuration: number, body: RequestBody, timeoutMs: number): Promise<AnswerBody> {
     const noteTime = this.#time?.expect(number, this.#runtime.rest.periodMs);
+    const incarnation = this.node(number)?.run?.id;
     const answer = await this.#session(number).call(configuration, body, timeoutMs);
-    this.#hasAnswer = true;
+    this.#answeredAs.set(number, incarnation);
     // The first DataNode of a new cluster has only its own clock, which must not expire the token with which the others join.
     if (this.map().partitions.length > 0) noteTime?.(answer.changes?.timeMs, undefined, answer.changes?.heldMs);
     return answer;
@@ -85,8 +86,8 @@ export class DialedNodes implements Nodes {
     const { clock, timers } = this.#runtime;
     const on = (error: unknown): boolean => codeOf(error) === "NODE_UNREACHABLE" && this.isUp(number);
     const policy = { limit: deadline(clock, RECONNECT_TIMEOUT_MS), on, between: () => sleep(timers, RECONNECT_BASE_MS) };
-    // A single server starts its DataNode after the SuperNode, whose session is backing off by then. A new one dials at once.
-    const isFirstContact = !this.#hasAnswer && this.map().nodes.length === 1 && this.isUp(number);
+    // The session to a DataNode that was away may back off for longer than this call waits. A new one dials at once.
+    const isFirstContact = this.isUp(number) && this.#answeredAs.get(number) !== this.node(number)?.run?.id;
     if (isFirstContact && this.#session(number).state === "unreachable") this.#session(number).close();
     return await retry(policy, () => this.call(number, 0, body, timeoutMs));
   }
