@@ -11,7 +11,7 @@ test.if(LONG)("a file that moves to a new bucket is restored, and a second servi
   await using site = await openBusySite(newDir);
   const [store, other] = [await site.newMachine(), await site.newMachine()];
   const backUp = (url: string) =>
-    store.qdfs("backup", "--to", "s3://backups/store", "--init", "--endpoint-url", new URL(url).origin);
+    store.start("backup", "--to", "s3://backups/store", "--init", "--endpoint-url", new URL(url).origin).exited;
   await ok(store, "PUT", "inbox");
   await ok(store, "PUT", "inbox/a", { body: Buffer.from("content") });
   const moving = site.hold(BEFORE_READING, async () => {
@@ -20,11 +20,12 @@ test.if(LONG)("a file that moves to a new bucket is restored, and a second servi
     await ok(store, "DELETE", "inbox/a");
     await store.qdfs("purge", "/inbox", "--trash");
   });
-  await Promise.all([backUp(site.target), moving]);
+  // The purge takes the file of the run's moment away, so the generation is saved, but not as of one moment.
+  expect((await Promise.all([backUp(site.target), moving]))[0]).toBe(13);
   await other.qdfs("restore-backup", "--from", site.target);
   expect((await other.qdfs("cat", "/done/a")).stdout).toBe("content");
 
-  await backUp(other.endpoint);
+  expect(await backUp(other.endpoint)).toBe(0);
   const report = await store.start("doctor").stdout.text();
   for (const name of ["s3://backups/store", `${other.endpoint}/backups/store`])
     expect(report).toContain(`backup to ${name}: the last success`);

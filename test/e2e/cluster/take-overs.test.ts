@@ -19,7 +19,7 @@ const FAULTS = ["SIGKILL", "SIGSTOP"] as const;
 async function startGateway(cluster: LocalCluster, isSecure: boolean, flags: readonly string[]): Promise<S3Gateway> {
   if (!isSecure) return await S3Gateway.start(cluster, {}, flags);
   const [{ token }] = await cluster.rows(["token", "create", "--role", "gateway", "--name", "gateway"]);
-  const [key] = await cluster.rows(["token", "create", "--s3", "--role", "writer", "--name", "tools"]);
+  const [key] = await cluster.rows(["token", "create", "--s3", "--role", "writer", "--policies", "--name", "tools"]);
   return (await S3Gateway.start(cluster, { QDFS_SUPERNODE: token }, flags)).as(key);
 }
 
