@@ -9,7 +9,7 @@ exec 4> "$home/lock"
 flock 4
 
 missing=()
-for tool in age rclone restic; do command -v "$tool" || missing+=("$tool"); done
+for tool in age rclone; do command -v "$tool" || missing+=("$tool"); done
 command -v fusermount3 || missing+=(fuse3)
 python3 -c "import ensurepip, venv" || missing+=(python3-venv)
 if [ ${#missing[@]} -gt 0 ]; then
@@ -23,9 +23,10 @@ export UV_TOOL_DIR=$home/tools UV_TOOL_BIN_DIR=$home/bin
 for tool in awscli==1.46.3 s3cmd==2.4.0; do "$home/uv/bin/uv" tool install "$tool"; done
 ln -sf ../uv/bin/uv "$home/bin/uv"
 
-if [ ! -x "$home/bin/mc" ]; then
-  command -v micromamba || { echo "mc comes from conda-forge: install micromamba first"; exit 1; }
-  micromamba create -y -p "$home/conda" -c conda-forge minio-client=2025.08.13
-  ln -sf ../conda/bin/mc "$home/bin/mc"
+# Debian 12 has restic 0.14, whose `init` fails with a key for one folder, also on Amazon S3.
+if [ ! -x "$home/bin/restic" ]; then
+  command -v micromamba || { echo "mc and restic come from conda-forge: install micromamba first"; exit 1; }
+  micromamba create -y -p "$home/conda" -c conda-forge minio-client=2025.08.13 restic=0.18.1
+  for tool in mc restic; do ln -sf "../conda/bin/$tool" "$home/bin/$tool"; done
 fi
 echo "$home/bin" >&3
