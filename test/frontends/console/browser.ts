@@ -86,7 +86,7 @@ export class TestBrowser implements AsyncDisposable {
     const complain = (what: string): void => void this.complaints.push(`#/${place}: ${what}`);
     page.on("pageerror", ({ message }) => complain(message));
     page.on("console", (message) => {
-      if (["error", "warning"].includes(message.type())) complain(message.text());
+      if (["error", "warning"].includes(message.type())) complain(`${message.text()} (${message.location().url})`);
     });
     await page.goto(`${isHttps ? "" : "http://"}${http}/${search}#/${place}`);
     await page.locator(shows).first().waitFor();

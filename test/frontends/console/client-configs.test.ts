@@ -1,6 +1,7 @@
 /** The configuration that the web console shows works in the real clients, whatever characters the keys have. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { clientConfigs, type KeyAccess, reachableEndpoint } from "../../../src/frontends/console/models/client-configs.ts";
+import { clientConfigs, type KeyAccess } from "../../../src/frontends/console/models/client-configs.ts";
+import { reachableEndpoint } from "../../../src/frontends/console/models/reachable-endpoint.ts";
 import { withGrant } from "../../../src/frontends/iam/grants/statements.ts";
 import { addUser, attachPolicies, putPolicy } from "../../../src/frontends/iam/users/changes.ts";
 import { scratch } from "../../support/harness.ts";

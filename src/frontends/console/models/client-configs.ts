@@ -1,7 +1,6 @@
 /** The configuration of common S3 clients, as text to copy. It runs in the browser, so a secret need not be sent back. Pure. */
 
 import { shellCommand } from "../../../core/base/shell.ts";
-import { isLoopback } from "../../../core/base/units.ts";
 import { type Reach, reachBy } from "../../../core/views/reach.ts";
 
 /** The answer to `GET /api/key-access`. */
@@ -62,9 +61,10 @@ export function clientConfigs(connection: Connection, { folder, reach, mayCreate
     sessionToken === undefined
       ? shellCommand`printf '%s\\n' ${accessKey} ${secretKey} | mc alias set --api S3v4 qdfs ${endpoint}`
       : shellCommand`export MC_HOST_qdfs=${endpoint.replace("//", `//${accessKey}:${secretKey}:${sessionToken}@`)}`;
+  const resticVersion = prefix === "" ? "" : " With a key for one folder, that fails in restic 0.14, so use a later version.";
   const restic = {
     client: "restic",
-    about: `Run this in a shell. It asks for a new password, and creates a repository in ${place}restic.`,
+    about: `Run this in a shell. It asks for a new password, and creates a repository in ${place}restic.${resticVersion}`,
     text: [...credentials, shellCommand`export RESTIC_REPOSITORY=${`s3:${endpoint}/${place}restic`}`, "restic init"],
   };
   return [
@@ -124,19 +124,4 @@ export function clientConfigs(connection: Connection, { folder, reach, mayCreate
       ],
     },
   ].map(({ text, ...rest }) => ({ ...rest, text: text.join("\n") }));
-}
-
-/**
- * The S3 endpoint as a client on the browser's machine reaches it. A gateway that listens on all addresses is reached under the
- * host name of the web console. Empty if a proxy is in between: the browser is elsewhere and the gateway listens on loopback,
- * or only the console has HTTPS.
- */
-export function reachableEndpoint(endpoint: string, page: Pick<URL, "hostname" | "protocol">): string {
-  if (isLocalUrl(endpoint) && !isLocalUrl(`http://${page.hostname}`)) return "";
-  const guessed = endpoint.replace(/(?<=\/\/)(0\.0\.0\.0|\[::\])(?=:)/, page.hostname);
-  return guessed !== endpoint && !endpoint.startsWith("https:") && page.protocol === "https:" ? "" : guessed;
-}
-
-export function isLocalUrl(url: string): boolean {
-  return isLoopback(URL.parse(url)?.hostname.replace(/^\[|\]$/g, "") ?? "");
 }

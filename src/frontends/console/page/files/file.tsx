@@ -25,7 +25,7 @@ import { Chooser } from "./uploads.tsx";
 
 const AGAIN_MS = 5_000;
 
-interface OneFileProps {
+export interface OneFileProps {
   readonly path: string;
   readonly need: number;
   /** Whether the caller may write in the file's folder. It counts only for a deleted file, which has no details. */

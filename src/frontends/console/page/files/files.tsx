@@ -16,12 +16,12 @@ import { NewBucket } from "../common/new-bucket.tsx";
 import { Failure } from "../common/notice.tsx";
 import { Command } from "../common/parts.tsx";
 import { directoryOf, pastRoute, routeOf, titleOf } from "../common/routes.ts";
-import { addressOf, post, reasonOf } from "../common/server.ts";
+import { addressOf, post, reasonOf, useAnswer } from "../common/server.ts";
 import { useSession } from "../common/session.ts";
 import { FolderAccess } from "../sharing/access.tsx";
 import { PublicMarks, PublicUrl } from "../sharing/public.tsx";
 import { Entries } from "./entries.tsx";
-import { OneFile } from "./file.tsx";
+import type { OneFileProps } from "./file.tsx";
 import { DIALOGS, NewFolderDialog } from "./file-dialogs.tsx";
 import { useFolderRights } from "./folder-rights.ts";
 import { type FolderView, NOTHING, useFolderView } from "./folder-view.ts";
@@ -112,10 +112,16 @@ function Browser({ path, isFile, need, copyOf }: FilesProps) {
             </Loaded>
           )}
         </div>
-        {isFile && <OneFile path={path} need={need} mayWrite={granted.mayWrite} isReadOnly={isReadOnly} key={path} />}
+        {isFile && <FilePane path={path} need={need} mayWrite={granted.mayWrite} isReadOnly={isReadOnly} />}
       </div>
     </div>
   );
+}
+
+/** Its script is loaded when the first file is opened, so that a folder shows sooner. */
+function FilePane(props: OneFileProps) {
+  const script = useAnswer("file", () => import("./file.tsx"));
+  return <Loaded from={script}>{({ OneFile }) => <OneFile {...props} key={props.path} />}</Loaded>;
 }
 
 function isOutsideBuckets(directory: string): boolean {

@@ -1,19 +1,15 @@
 /** How S3 clients reach this cluster, and their configuration to copy. */
 import { useEffect, useRef, useState } from "preact/hooks";
-import { parseGatewayUrl } from "../../../../core/base/web-address.ts";
 import type { UserCredentials } from "../../models/admin-model.ts";
-import { clientConfigs, type KeyAccess, reachableEndpoint } from "../../models/client-configs.ts";
+import { clientConfigs, type KeyAccess } from "../../models/client-configs.ts";
 import type { SharingEndpoint, TemporaryKey } from "../../models/model.ts";
-import { Choice, type Fields, Form, Input, parsedField } from "../common/form.tsx";
+import { type Fields, Form, Input } from "../common/form.tsx";
 import { both, Loaded } from "../common/loaded.tsx";
 import { Command } from "../common/parts.tsx";
-import { ask, post, type QueryState, Refusal, useAnswer } from "../common/server.ts";
+import { ask, post, useAnswer } from "../common/server.ts";
 import { useSession } from "../common/session.ts";
 import { when } from "../common/times.ts";
-
-export function useSharing(): QueryState<SharingEndpoint> {
-  return useAnswer("sharing", () => ask<SharingEndpoint>("sharing"));
-}
+import { Lifetime, rememberedEndpoint, typedEndpoint, useSharing } from "./endpoint.tsx";
 
 export function ConnectView() {
   const { displayName } = useSession();
@@ -64,20 +60,6 @@ function TemporaryConnection() {
   );
 }
 
-const LIFETIMES = [
-  ["10m", "10 minutes"],
-  ["1h", "1 hour"],
-  ["1d", "1 day"],
-  ["3d", "3 days"],
-  ["7d", "7 days"],
-] as const;
-
-/** The field `ttl` of a link or a temporary key. */
-export function Lifetime({ sharing: { untilMsMax } }: { readonly sharing: SharingEndpoint }) {
-  const hint = untilMsMax === undefined ? undefined : `With this sign-in, it lasts at most until ${when(untilMsMax)}.`;
-  return <Choice label="Valid for" name="ttl" options={LIFETIMES} first="1d" hint={hint} />;
-}
-
 interface NewSecretProps {
   /** Whose secret it is. */
   readonly name: string;
@@ -114,22 +96,6 @@ function Value({ label, children }: { readonly label: string; readonly children:
       <Command>{children}</Command>
     </div>
   );
-}
-
-/** Behind a proxy or in a container, the server cannot know its address. So the browser remembers what the user has typed. */
-export function rememberedEndpoint({ endpoint }: SharingEndpoint) {
-  const name = `endpoint instead of ${endpoint}`;
-  return {
-    get: (): string => localStorage.getItem(name) ?? reachableEndpoint(endpoint ?? "", location),
-    set: (typed: string): void => (typed === "" ? localStorage.removeItem(name) : localStorage.setItem(name, typed)),
-  };
-}
-
-/** The value of a field `endpoint`. @throws Refusal */
-export function typedEndpoint(typed: string): string {
-  const endpoint = parsedField("endpoint", () => parseGatewayUrl(typed));
-  if (`${endpoint}/` !== location.origin + location.pathname) return endpoint;
-  throw new Refusal("This is the address of the web console. S3 has another port or host name.", "endpoint");
 }
 
 interface ConnectionProps {

@@ -16,7 +16,7 @@ import { isInBucket } from "../../models/places.ts";
 import { Loaded } from "../common/loaded.tsx";
 import { Command } from "../common/parts.tsx";
 import { ask, type QueryState, useAnswer } from "../common/server.ts";
-import { rememberedEndpoint, useSharing } from "./connect.tsx";
+import { rememberedEndpoint, useSharing } from "./endpoint.tsx";
 
 const AGAIN_MS = 30_000;
 const Regions = createContext<QueryState<readonly Region[]> | undefined>(undefined);

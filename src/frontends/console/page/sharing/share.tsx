@@ -1,13 +1,13 @@
 /** Creates a presigned URL, with which anybody can download a file until the URL expires. */
 import { useState } from "preact/hooks";
-import { isLocalUrl } from "../../models/client-configs.ts";
 import type { Link, SharingEndpoint } from "../../models/model.ts";
+import { isLocalUrl } from "../../models/reachable-endpoint.ts";
 import { type Fields, Form, Input } from "../common/form.tsx";
 import { Loaded } from "../common/loaded.tsx";
 import { Command } from "../common/parts.tsx";
 import { ask } from "../common/server.ts";
 import { when } from "../common/times.ts";
-import { Lifetime, rememberedEndpoint, typedEndpoint, useSharing } from "./connect.tsx";
+import { Lifetime, rememberedEndpoint, typedEndpoint, useSharing } from "./endpoint.tsx";
 
 export function Share({ path }: { readonly path: string }) {
   return <Loaded from={useSharing()}>{(sharing) => <LinkForm path={path} sharing={sharing} />}</Loaded>;
