@@ -102,6 +102,7 @@ export class SimulatedFleet implements Disposable {
       if (map === undefined) throw REFUSAL;
       return { map, loads: [], counter: 1, wallMs: Date.now(), version: VERSION };
     };
+    const bucketNames = async () => ({ names: [], more: false });
     const refuse = () => Promise.reject(REFUSAL);
     const server = startHttpServer(runtime, {
       host: HOST,
@@ -113,7 +114,7 @@ export class SimulatedFleet implements Disposable {
         counter: new HeardCounter(),
         budget: new SessionBudget(),
       },
-      control: { getMap, follow: refuse, scrub: refuse, repair: refuse, purge: refuse },
+      control: { getMap, follow: refuse, scrub: refuse, repair: refuse, purge: refuse, bucketNames },
     });
     this.#servers.push(server);
     const { address } = server;
