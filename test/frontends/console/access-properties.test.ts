@@ -261,21 +261,21 @@ function claimStatementsOf({ rules, bucket }: SessionScene, wanted: string): rea
 
 /** What docs/reference/policies.md says about a request of this session. */
 function isAllowedByManual({ rules, isEarlier }: SessionScene, session: Sample<typeof SESSION>, action: string, key: string) {
-  const applies = ({ Effect, actions, folder, claim, demand, policy }: Sample<typeof CLAIM_RULE>, claims): boolean => {
-    const [isDeny, values = []] = [Effect === "Deny", claims[claim]];
+  const applies = ({ Effect, actions, folder, claim, demand, policy }: Sample<typeof CLAIM_RULE>): boolean => {
+    // Neither claim is a standard one, so both are unknown to a policy that 0.5.0 has stored (docs/operations/upgrade.md).
+    const [isDeny, values = []] = [Effect === "Deny", isEarlier ? "withheld" : session[claim]];
     const meets = (some, isWanted: boolean): boolean => (some === "withheld" ? isDeny : some.includes("a") === isWanted);
     const isMissing = values === "withheld" || values.length !== 1;
     const isInOwnFolder = isMissing ? isDeny && key.includes("/") : key.startsWith(`${values[0]}/`);
     return (
       actions.includes(action) &&
-      (policy === "all" || meets(claims.groups ?? [], true)) &&
+      (policy === "all" || meets(session.groups ?? [], true)) &&
       (folder === "variable" ? isInOwnFolder : key.startsWith(folder)) &&
       (demand === "nothing" || meets(values, demand === "has"))
     );
   };
-  const readings = isEarlier && session["org.teams"] !== "withheld" ? [session, { groups: session.groups }] : [session];
-  const isAllowed = rules.some((rule) => rule.Effect === "Allow" && readings.every((claims) => applies(rule, claims)));
-  const isDenied = rules.some((rule) => rule.Effect === "Deny" && readings.some((claims) => applies(rule, claims)));
+  const isAllowed = rules.some((rule) => rule.Effect === "Allow" && applies(rule));
+  const isDenied = rules.some((rule) => rule.Effect === "Deny" && applies(rule));
   return isAllowed && !isDenied && (action === "GetObject" || !session.readsOnly);
 }
 
