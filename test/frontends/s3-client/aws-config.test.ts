@@ -91,7 +91,7 @@ test.each(CASES)("%s is read as the AWS CLI reads it", (_, files, expected) => {
 });
 
 test.if(LONG)("botocore finds the expected values", async () => {
-  const aws = realpathSync(Bun.which("aws") ?? join(await installClients(), "aws"));
+  const aws = realpathSync(join(await installClients(), "aws"));
   const input = Buffer.from(JSON.stringify(CASES.map(([, files]) => environment(files))));
   const found = await Bun.$`${join(dirname(aws), "python")} ${join(import.meta.dir, "botocore-profile.py")} < ${input}`.json();
   expect(CASES.map(([name], at) => [name, found[at]])).toEqual(CASES.map(([name, , expected]) => [name, valuesOf(expected)]));

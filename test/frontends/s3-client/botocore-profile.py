@@ -1,5 +1,6 @@
 """Prints what botocore, which the AWS CLI uses, finds with each of the environments on standard input. It sends no request."""
 import json, os, sys
+import awscli  # It contains botocore, and makes it importable.
 import botocore.loaders, botocore.session
 
 loader = botocore.loaders.create_loader()

@@ -7,6 +7,7 @@ import { serviceAddress } from "../../../src/frontends/s3-client/bucket-url.ts";
 import { locateBucket } from "../../../src/frontends/s3-client/locate-bucket.ts";
 import { LONG } from "../../support/long.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
+import { installClients } from "../s3/clients/install.ts";
 import { rentedService } from "./rented-service.ts";
 
 const temporaryDir = temporaryDirs();
@@ -105,25 +106,22 @@ test.each([
 });
 
 test
-  .if(LONG && Bun.which("aws") !== null)
+  .if(LONG)
   .each([
     (a, b) => ({ config: `endpoint_url = ${a}\n${SERVICES.replace("http://new", b)}` }),
     (a, b) => ({ config: `endpoint_url = ${b}\ns3 =\n  endpoint_url = ${a}\n` }),
     (a, b) => ({ config: `endpoint_url = ${a}\n`, credentials: `[default]\n${keysOf()}endpoint_url = ${b}\n` }),
     (a, b) => ({ config: SERVICES.replace("http://new", a), env: { AWS_ENDPOINT_URL: b } }),
-  ])(
-  "the AWS CLI uses the same endpoint as qdfs (%#)",
-  async (filesFor) => {
-    using a = await rentedService();
-    using b = await rentedService();
-    const env = environment(filesFor(a.origin, b.origin));
-    const files = {
-      AWS_CONFIG_FILE: join(env.HOME, ".aws/config"),
-      AWS_SHARED_CREDENTIALS_FILE: join(env.HOME, ".aws/credentials"),
-    };
-    const own = { ...env, ...files, HOME: process.env.HOME, PATH: process.env.PATH, AWS_EC2_METADATA_DISABLED: "true" };
-    await Bun.$`aws s3api list-objects-v2 --bucket safe`.env(own).quiet();
-    expect([a.asked, b.asked, loadAwsProfile(env).endpointUrl]).toEqual([[], ["GET localhost/safe"], b.origin]);
-  },
-  60_000,
-);
+  ])("the AWS CLI uses the same endpoint as qdfs (%#)", async (filesFor) => {
+  await installClients();
+  using a = await rentedService();
+  using b = await rentedService();
+  const env = environment(filesFor(a.origin, b.origin));
+  const files = {
+    AWS_CONFIG_FILE: join(env.HOME, ".aws/config"),
+    AWS_SHARED_CREDENTIALS_FILE: join(env.HOME, ".aws/credentials"),
+  };
+  const own = { ...env, ...files, HOME: process.env.HOME, PATH: process.env.PATH, AWS_EC2_METADATA_DISABLED: "true" };
+  await Bun.$`aws s3api list-objects-v2 --bucket safe`.env(own).quiet();
+  expect([a.asked, b.asked, loadAwsProfile(env).endpointUrl]).toEqual([[], ["GET localhost/safe"], b.origin]);
+});
