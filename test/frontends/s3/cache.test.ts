@@ -15,7 +15,8 @@ import { ServedS3 } from "./served.ts";
 
 const newDir = temporaryDirs();
 const runtime = realRuntime("quiet");
-const someText = (length = 100_000) => randomBytes(length / 2).toString("hex");
+/** By default, it is too long to be inline, so it is a chunk. */
+const someText = (length = 300_000) => randomBytes(length / 2).toString("hex");
 const filesIn = (directory) => [...new Bun.Glob("*/*.chunk").scanSync({ cwd: directory, absolute: true })];
 const holdsInClear = (directory, text) => filesIn(directory).some((path) => readFileSync(path).includes(text.slice(0, 64)));
 const cacheIn = (directory) => ({ directory, sizeBytes: 2 ** 30 });
