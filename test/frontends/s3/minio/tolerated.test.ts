@@ -78,6 +78,7 @@ describe.if(LONG)("MinIO tolerates what qdfs refuses", () => {
     qdfs = new Peer(s3.gateway, "photos");
     minio = new Peer(servers.use(await startMinio(s3.root)), "photos");
     for (const peer of [qdfs, minio]) await peer.send({ operation: "CreateBucket", method: "PUT" });
+    await s3.honorAcls("photos");
   });
   afterAll(() => servers.disposeAsync());
 
