@@ -32,7 +32,7 @@ export const GARBAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "garbage",
-    seed: 50_021,
+    seed: 50_080,
   },
   {
     name: "erased-without-a-floor",

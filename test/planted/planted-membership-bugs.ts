@@ -44,7 +44,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "grow",
-    seed: 50_640,
+    seed: 50_642,
   },
   {
     name: "chunks-left-behind",
@@ -137,7 +137,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "quorum",
-    seed: 50_062,
+    seed: 50_071,
   },
   {
     name: "flaps-not-counted",

@@ -18,7 +18,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 50_034,
+    seed: 50_013,
   },
   {
     name: "eviction-without-floor",
@@ -249,7 +249,7 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "duels",
-    seed: 9,
+    seed: 10,
   },
   {
     name: "any-promise-will-do",

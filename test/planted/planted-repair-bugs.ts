@@ -143,7 +143,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
       },
     ],
     recipe: "divergence",
-    seed: 7,
+    seed: 8,
   },
   {
     name: "chunks-not-compared",

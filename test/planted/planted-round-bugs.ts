@@ -83,7 +83,7 @@ export const ROUND_BUGS: readonly PlantedBug[] = [
     wrong: "phase 1 is folded although R is greater than two (P24)",
     edits: [{ file: "src/core/register/folded.ts", find: "set.r === 2", replace: "set.r >= 2" }],
     recipe: "duels",
-    seed: 50_004,
+    seed: 50_091,
   },
   {
     name: "combined-before-chosen",

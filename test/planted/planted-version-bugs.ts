@@ -29,7 +29,7 @@ export const VERSION_BUGS: readonly PlantedBug[] = [
       { file: "src/client/files/versions.ts", find: "heads[at] === undefined)", replace: "heads.length === 0 && at >= 0)" },
     ],
     recipe: "versions",
-    seed: 4,
+    seed: 50_015,
   },
   {
     name: "number-given-twice",
