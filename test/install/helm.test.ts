@@ -537,9 +537,11 @@ describe.if(LONG)("the Helm chart", () => {
       await expect(network.run(putObjects(await asGallery("photos")))).rejects.toThrow("403");
       expect(runner.logs() + (await plane.run("helm get all qdfs -n storage"))).not.toContain(secretKey);
 
+      const untilApplied = () => eventually(() => runner.containers.get(`${SUPERNODE}/setup`).run("test -e /state/tables"));
+      await untilApplied();
       await qdfs("bucket set albums --quota 7GiB");
       await kubectl(`delete pod ${SUPERNODE}`);
-      await eventually(() => runner.containers.get(`${SUPERNODE}/setup`).run("test -e /state/tables"));
+      await untilApplied();
       expect(await qdfs("bucket ls --json")).toContain(`${7 * 2 ** 30}`);
 
       // A mistake in the tables must not keep the gateways of an existing store from getting a token.

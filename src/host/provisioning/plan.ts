@@ -112,6 +112,7 @@ export async function planChanges(target: Administrator, run: Run): Promise<Plan
       progress.requireLease();
       await storeBucket(writing, entry, progress.stored);
     });
+    await progress.save();
     await untilUncached(client, runtime.timers, SETTINGS_KNOWN_MS);
   };
   const needsAuthor = ofBuckets.some(({ values }) => values.policy !== undefined);

@@ -184,6 +184,20 @@ test("neither a failed run, a file that leaves a field out, nor many other files
   expect([0, 1, 99].map((value) => standingOf(record, claim(value), "a"))).toEqual(["replaced", "new", "latest"]);
 });
 
+test("a run records its changes before it waits for the caches, where a kill would make the next start undo others", async () => {
+  await using store = await startProvisioned();
+  const text = '[buckets.abc]\nquota = "100GiB"';
+  let nextStartChanges: string | undefined;
+  using _ = spyOn(store.target.client, "dropCachedSettings").mockImplementation(async () => {
+    await store.buckets.change("abc", (settings) => ({ ...settings, quotaBytes: 7 * 2 ** 30 }), "owner");
+    nextStartChanges = await store.apply(text, { server: "", dryRun: true });
+    return true;
+  });
+  await store.apply(text, { server: "" });
+  expect(nextStartChanges).toBe("");
+  expect(await store.apply(text, { dryRun: true })).toContain("7GiB -> 100GiB");
+});
+
 test("a start ends the public reading that a policy gave, and refuses a file that contradicts --bucket", async () => {
   await using store = await startProvisioned();
   const open = `[buckets.abc]\npolicy = '${JSON.stringify({ Statement: publicReadStatement("abc").map(({ source }) => source) })}'`;
