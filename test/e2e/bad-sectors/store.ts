@@ -4,6 +4,7 @@ import { cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { SqliteNodeStore } from "../../../src/adapters/storage/datanode/node-store.ts";
 import { readIdentity } from "../../../src/adapters/storage/files/identity.ts";
+import { openConnection } from "../../../src/adapters/storage/sqlite/driver.ts";
 import { freePort } from "../../../src/tools/free-port.ts";
 import { builtBinary, bytesOf, until } from "../../support/harness.ts";
 import { ROOT_KEY } from "../../support/qdfs-server.ts";
@@ -39,6 +40,13 @@ function writePathIndex(directory: string): void {
   store.close();
 }
 
+/** A running DataNode reuses its free pages or returns them to the file system, so it may stop without a free list. */
+function freePages(directory: string): void {
+  const database = openConnection(join(directory, "node.db"), {}, undefined);
+  database.exec("CREATE TABLE dropped AS SELECT zeroblob(60000); DROP TABLE dropped");
+  database.close();
+}
+
 export class KnownStore {
   readonly disks: readonly string[];
   readonly backup: readonly string[];
@@ -68,7 +76,10 @@ export class KnownStore {
     await this.ok("backup", "--to", ...this.backup, "--init");
     await until(async () => (await this.run("doctor")).exit === 0, "the new store is healthy");
     await this.stop();
-    for (const disk of this.disks) writePathIndex(join(disk, "dn1"));
+    for (const disk of this.disks) {
+      writePathIndex(join(disk, "dn1"));
+      freePages(join(disk, "dn1"));
+    }
     cpSync(join(this.#root, "live"), join(this.#root, "undamaged"), { recursive: true });
   }
 
@@ -96,9 +107,6 @@ export class KnownStore {
     expect(await this.workingRevokedKeys()).toHaveLength(2);
     await this.ok("user", "rm", "removed");
     await this.ok("key", "revoke", "revoked");
-    // The pages of a removed version go onto the free list.
-    const { headers } = await this.#send("PUT", "/data/removed", bytesOf(60_000));
-    await this.#send("DELETE", `/data/removed?versionId=${headers.get("x-amz-version-id")}`);
   }
 
   async #send(method: string, path: string, body?: Buffer | string): Promise<Response> {
