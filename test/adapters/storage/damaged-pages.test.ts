@@ -1,12 +1,12 @@
 /** Flips bits and zeroes sectors in node.db. The store must not serve the damage, and must report it until it is repaired. */
 import { afterEach, expect, spyOn, test } from "bun:test";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { DatabaseCare } from "../../../src/adapters/storage/datanode/database-care.ts";
 import { SqliteNodeStore } from "../../../src/adapters/storage/datanode/node-store.ts";
 import { SumTable } from "../../../src/adapters/storage/datanode/sum-table.ts";
 import { openConnection } from "../../../src/adapters/storage/sqlite/driver.ts";
-import { inspectDatabase, LARGE_PAGE_BYTES } from "../../../src/adapters/storage/sqlite/sqlite.ts";
+import { inspectDatabase, LARGE_PAGE_BYTES, QUICK_CHECK_BYTES_MAX } from "../../../src/adapters/storage/sqlite/sqlite.ts";
 import { codeOf, ignoreFailure } from "../../../src/core/base/errors.ts";
 import { xxHash32 } from "../../../src/core/base/xxhash.ts";
 import { DAMAGED_HEAD, type NodeWrites } from "../../../src/core/datanode-ports.ts";
@@ -389,6 +389,22 @@ test.each(["a record", "the pointer map"])(
     expect(check()).toContain(what === "a record" ? "records" : "tables");
   },
 );
+
+test.each([
+  [0, []],
+  [32, ["tables"]],
+])("a check of a large database, in whose count of free pages the bits %d are flipped, finds %j", async (bits, found) => {
+  await fill();
+  sql("CREATE TABLE dropped AS SELECT zeroblob(60000)");
+  sql("DROP TABLE dropped");
+  const content = readFileSync(file);
+  content[(content.readUInt32BE(32) - 1) * LARGE_PAGE_BYTES + 7] ^= bits;
+  writeFileSync(file, content);
+  // SQLite ignores the added tail.
+  truncateSync(file, QUICK_CHECK_BYTES_MAX + LARGE_PAGE_BYTES);
+  open();
+  expect([check(), check()]).toEqual([found, found]);
+});
 
 test.if(LONG && canLosePower)("a check meets a read error that the system's cache has hidden", async () => {
   await fill();

@@ -63,7 +63,7 @@ export class DatabaseCheck {
     tryWrite(() => dropSetAsideTables(database));
     damage.endCheck();
     // The scans miss the schema, the free pages and the pointer maps. Damage that they have found would only be named twice.
-    if (damage.isEmpty) damage.attempt("tables", () => database.checkAsAtStart());
+    if (damage.isEmpty) damage.attempt("tables", () => database.checkStructure());
     if (!damage.has("chunks")) yield* this.#store.recount();
   }
 

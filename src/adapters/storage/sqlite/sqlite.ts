@@ -485,7 +485,7 @@ export class Database {
     this.reading(() => this.#driver.pragma("shrink_memory"));
   }
 
-  /** Reads the file into the system's cache, a part in each step, so that `checkAsAtStart` does not wait for the disk. */
+  /** Reads the file into the system's cache, a part in each step, so that `checkStructure` does not wait for the disk. */
   *preloadForCheck(): Generator<undefined, void> {
     const { size } = fstatSync(this.#openFile());
     if (size > QUICK_CHECK_BYTES_MAX) return;
@@ -501,11 +501,15 @@ export class Database {
     }
   }
 
-  /** Makes the check on which the next start depends. @throws QdfsError DATA_DIR_UNUSABLE */
-  checkAsAtStart(): void {
+  /**
+   * Makes the check on which the next start depends. Of a file that is too large for that, it checks the schema and the list of
+   * free pages, which only writes use. @throws QdfsError DATA_DIR_UNUSABLE
+   */
+  checkStructure(): void {
     this.reading(() => {
       this.#driver.prepare("SELECT * FROM sqlite_schema").all();
-      if (fstatSync(this.#openFile()).size <= QUICK_CHECK_BYTES_MAX) quickCheck(this.#driver, this.path);
+      const isLarge = fstatSync(this.#openFile()).size > QUICK_CHECK_BYTES_MAX;
+      quickCheck(this.#driver, this.path, isLarge ? "sqlite_schema" : undefined);
     });
   }
 
@@ -821,9 +825,9 @@ function setModes(driver: Connection, path: string, synchronous: "FULL" | "NORMA
   driver.pragma("temp_store = MEMORY");
 }
 
-/** SQLite's verdict has several lines, of which the first only names the database. */
-function quickCheck(driver: Connection, path: string): void {
-  const verdict = String(driver.pragma("quick_check(1)", { simple: true }));
+/** Checks everything, or one table. SQLite's verdict has several lines, of which the first only names the database. */
+function quickCheck(driver: Connection, path: string, table?: "sqlite_schema"): void {
+  const verdict = String(driver.pragma(`quick_check(${table ?? 1})`, { simple: true }));
   if (verdict !== "ok") throw damaged(path, verdict.split("\n").find((line) => !line.startsWith("***")) ?? verdict);
 }
 
