@@ -40,11 +40,13 @@ test.if(LONG)("docs/guides/library.md works for a programmer, on Node.js and on 
   await using guide = await TypedDocument.open("docs/guides/library.md");
   await guide.serve("qdfs up --temp");
   await guide.write("package.json", "{}");
+  // A typed path such as /var/tmp/qdfs would be moved into the reader's directory.
+  const checkout = '"$(realpath test/..)"';
   // Packing the executable is slow, so that block is left to the long tests of installation.
-  await guide.run(`bun ${resolve(import.meta.dir, "../../../src/tools/build-library.ts")}`);
+  await guide.run(`bun ${checkout}/src/tools/build-library.ts`);
   await guide.run("mkdir -p node_modules/qdfs/dist");
-  await guide.run(`cp -r ${resolve(import.meta.dir, "../../../dist/library")} node_modules/qdfs/dist`);
-  await guide.run(`cp ${resolve(import.meta.dir, "../../../package.json")} node_modules/qdfs`);
+  await guide.run(`cp -r ${checkout}/dist/library node_modules/qdfs/dist`);
+  await guide.run(`cp ${checkout}/package.json node_modules/qdfs`);
   expect(guide.left).toEqual(["install", "grpcurl", "python", "secure", "tunnel"]);
   expect(Number.parseInt(await guide.run("du -sk node_modules"), 10)).toBeLessThan(2_000);
 
