@@ -230,6 +230,13 @@ export class TestMachine {
     return all.filter((pid) => pid > 0 && pid !== this.#holder.pid && networkOf(pid) === own);
   }
 
+  /** The command lines of the processes, without the disk helper. That may hang on a disk, so no supervisor waits for its end. */
+  servers(): readonly string[] {
+    return this.pids()
+      .map(commandLineOf)
+      .filter((line) => line !== "" && !line.includes("--disk-helper"));
+  }
+
   /** The addresses and ports on which something listens, except on loopback, as in /proc/net/tcp. */
   exposedPorts(): readonly number[] {
     const tables = ["tcp", "tcp6"].map((name) => readFileSync(`/proc/${this.#holder.pid}/net/${name}`, "latin1")).join("");
@@ -302,5 +309,14 @@ function killIfRunning(pid: number): void {
     process.kill(pid, "SIGKILL");
   } catch {
     // It has ended meanwhile.
+  }
+}
+
+/** Empty for a process that is ending, or has ended. */
+function commandLineOf(pid: number): string {
+  try {
+    return readFileSync(`/proc/${pid}/cmdline`, "utf8");
+  } catch {
+    return "";
   }
 }

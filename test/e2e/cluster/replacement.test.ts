@@ -100,7 +100,8 @@ test.if(WITH_MACHINES)(
     await until(() => node3.pids().length > 3, "the servers of node3");
     await node2.start(args).ready;
     expect(await unaware.exited).not.toBe(0);
-    expect([unaware.log().includes("node3 was given up"), node3.pids()]).toEqual([true, []]);
+    expect([unaware.log().includes("node3 was given up"), node3.servers()]).toEqual([true, []]);
+    await until(() => node3.pids().length === 0, "the disk helper of node3 has ended");
     await objects.compare(node2);
 
     for (const machine of [node1, node3]) machine.wipe();

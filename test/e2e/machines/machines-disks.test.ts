@@ -81,7 +81,8 @@ test.if(WITH_MACHINES)(
     expect((await untilReported(machine, "disk-failed")).disk).toMatchObject({ directory, nodes: ["dn-1"] });
     process.kill(superNode.pid, "SIGSTOP");
     await machine.stop();
-    expect([await run.exited, machine.pids()]).toEqual([0, []]);
+    expect([await run.exited, machine.servers()]).toEqual([0, []]);
+    await until(() => machine.pids().length === 0, "the disk helper has ended");
   },
 );
 
