@@ -116,8 +116,8 @@ describe.if(HAS_ZERO_COPY)("on Linux", () => {
     async (code) => {
       await using store = await started(4, ["--storage", code]);
       if (code !== "copies") {
-        // The object is one large chunk.
-        expect(store.filesOfLastChunk().map((path) => readFileSync(path).length)).toEqual([BYTES.length / 2]);
+        // The object is one large chunk, and a last one of the ordinary size.
+        expect(store.filesOfLastChunk().map((path) => readFileSync(path).length)).toEqual([CHUNK_BYTES_DEFAULT / 2]);
       }
       await store.untilZeroCopy();
       const files = store.filesOfLastChunk();
