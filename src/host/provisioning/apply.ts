@@ -133,7 +133,17 @@ async function carryOut(lease: Lease<ProvisionRecord>, run: Run, plan: Plan): Pr
     await lease.update((current) => ({ ...change(current), disabled }));
     requireLease();
   };
-  const save = (): Promise<void> => store((current) => afterProgress(current, run, isStored));
+  // The buckets that finish a step during one write share the next one.
+  let writing: Promise<void> = Promise.resolve();
+  let next: Promise<void> | undefined;
+  const save = (): Promise<void> => {
+    next ??= writing.catch(ignoreFailure).then(() => {
+      next = undefined;
+      writing = store((current) => afterProgress(current, run, isStored));
+      return writing;
+    });
+    return next;
+  };
   try {
     await plan.apply({
       stored: (entry) => {

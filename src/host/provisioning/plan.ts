@@ -4,9 +4,9 @@ import { untilUncached } from "../../client/cluster/cache-group.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { likelyMistake } from "../../core/base/typed-path.ts";
 import { SETTINGS_KNOWN_MS } from "../../core/limits.ts";
-import type { ProvisionRecord } from "../../frontends/buckets/provision-record.ts";
 import { type AccessReport, NO_ACCESS_CHANGE } from "../../frontends/iam/gains/report.ts";
 import { UserAdministration } from "../../frontends/iam/users/administration.ts";
+import type { Users } from "../../frontends/iam/users/model.ts";
 import { usersPolicyWarnings } from "../../frontends/iam/users/policy-warnings.ts";
 import type { PolicyAuthor } from "../../frontends/s3/import/settings.ts";
 import type { Administrator } from "./administrator.ts";
@@ -28,7 +28,7 @@ import { Place } from "./parsed-file.ts";
 import { previewAccess } from "./planned-access.ts";
 import { withPolicyAuthor } from "./policy-author.ts";
 import { planPruning } from "./pruning.ts";
-import { isIdle, type Run } from "./run.ts";
+import { isIdle, type Progress, type Run } from "./run.ts";
 import { withSavedRevocations } from "./saved-revocations.ts";
 import { readStore, type StoreState } from "./stored-entries.ts";
 import { changeOfUsers } from "./user-changes.ts";
@@ -49,17 +49,6 @@ export interface Plan {
   /** The rights and rules that the file has dropped, and that the store has afterwards. */
   readonly remaining: readonly FieldName[];
   apply(progress: Progress): Promise<void>;
-}
-
-export interface Progress {
-  /** The fields of this entry are in the store. */
-  stored(entry: Entry): void;
-  /** These are now the keys that pruning has disabled. */
-  marked(disabled: ProvisionRecord["disabled"]): void;
-  /** Called before slow work, during which the process may be killed. */
-  save(): Promise<void>;
-  /** Called before each change. @throws QdfsError if another run has taken over */
-  requireLease(): void;
 }
 
 const NO_CHANGES: Plan = {
@@ -102,15 +91,20 @@ export async function planChanges(target: Administrator, run: Run): Promise<Plan
 
   const apply = async (progress: Progress, author?: PolicyAuthor): Promise<void> => {
     progress.requireLease();
-    const current = ofUsers.length === 0 ? store.users : (await administration.change(change)).after;
-    for (const entry of ofUsers) progress.stored(entry);
-    progress.marked(pruning.marksFor(current));
+    const record = (after: Users): Promise<void> => {
+      for (const entry of ofUsers) progress.stored(entry);
+      progress.marked(pruning.marksFor(after));
+      return progress.save();
+    };
+    if (ofUsers.length === 0) progress.marked(pruning.marksFor(store.users));
+    const current = ofUsers.length === 0 ? store.users : (await administration.store(change, record)).after;
     if (ofBuckets.length === 0) return;
+    // This write fails if another run has taken over during the wait for the users' caches.
     if (ofUsers.length > 0) await progress.save();
     const writing = { ...scope, users: current, author, slowestMs: (await client.clocks()).slowestMs };
     await forEachConcurrently(ofBuckets, BUCKETS_IN_FLIGHT, async (entry) => {
       progress.requireLease();
-      await storeBucket(writing, entry, progress.stored);
+      await storeBucket(writing, entry, progress);
     });
     await progress.save();
     await untilUncached(client, runtime.timers, SETTINGS_KNOWN_MS);

@@ -9,7 +9,7 @@ import {
   withProblem,
 } from "../../frontends/buckets/provision-record.ts";
 import { isRight } from "./dropped.ts";
-import { type Difference, isSameValue } from "./entries.ts";
+import { type Difference, type Entry, isSameValue } from "./entries.ts";
 import { among, type FieldName, namesIn, namesOf, outlineOf } from "./outline.ts";
 import { type Declaration, Place } from "./parsed-file.ts";
 import { type Field, prunedClaim, someFields } from "./stated-fields.ts";
@@ -24,6 +24,17 @@ export interface Run extends Succession {
   readonly declaration: Declaration;
   /** See ApplyOptions. */
   readonly server: string | undefined;
+}
+
+export interface Progress {
+  /** The fields of this entry are in the store. */
+  stored(entry: Entry): void;
+  /** These are now the keys that pruning has disabled. */
+  marked(disabled: ProvisionRecord["disabled"]): void;
+  /** Called before each wait for caches, during which the process may be killed. */
+  save(): Promise<void>;
+  /** Called before each change. @throws QdfsError if another run has taken over */
+  requireLease(): void;
 }
 
 /** Whether the record alone shows that a start has nothing to change and nothing to note. */

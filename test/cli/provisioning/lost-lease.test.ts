@@ -8,9 +8,9 @@ import { startProvisioned } from "./store.ts";
 const FILE = `[users.anna]\nsecret-key-env = "ANNA_SECRET"\n[buckets.photos]\nquota = "1GiB"`;
 
 function takeOverOnce(store, taken = []) {
-  const { change } = UserAdministration.prototype;
-  return spyOn(UserAdministration.prototype, "change").mockImplementationOnce(async function (...args) {
-    const result = await change.apply(this, args);
+  const { store: storeUsers } = UserAdministration.prototype;
+  return spyOn(UserAdministration.prototype, "store").mockImplementationOnce(async function (...args) {
+    const result = await storeUsers.apply(this, args);
     taken.push(await provisionRegister(store.client).update((record) => ({ ...record, holder: "" })));
     return result;
   });

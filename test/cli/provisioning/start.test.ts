@@ -1,6 +1,7 @@
 /** The provisioning file of a server: restarts, several machines, bad files and restores. */
 import { expect, spyOn, test } from "bun:test";
 import { applyProvisionFile } from "../../../src/cli/serve/up-provision.ts";
+import * as cacheGroup from "../../../src/client/cluster/cache-group.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
 import { PROVISIONED, USERS } from "../../../src/core/base/register-name.ts";
 import { ROOT_ACCOUNT } from "../../../src/core/cluster/accounts.ts";
@@ -196,6 +197,32 @@ test("a run records its changes before it waits for the caches, where a kill wou
   await store.apply(text, { server: "" });
   expect(nextStartChanges).toBe("");
   expect(await store.apply(text, { dryRun: true })).toContain("7GiB -> 100GiB");
+});
+
+const readPolicy = (folder: string) =>
+  JSON.stringify({
+    Statement: [{ Effect: "Allow", Principal: "*", Action: "s3:GetObject", Resource: `arn:aws:s3:::abc/${folder}/*` }],
+  });
+
+test.each([
+  ["a setting", '[buckets.abc]\nquota = "1GiB"', '[buckets.abc]\nquota = "2GiB"'],
+  ["the end of versioning", "[buckets.abc]\nversions = true", "[buckets.abc]\nversions = false"],
+  ["a policy", `[buckets.abc]\npolicy = '${readPolicy("a")}'`, `[buckets.abc]\npolicy = '${readPolicy("b")}'`],
+  ["a user's rights", file(), file("1GiB", 'read = ["abc/a"]')],
+])("a run records %s before the first wait for the caches", async (_, first, edited) => {
+  await using store = await startProvisioned();
+  await store.apply(first, { server: "" });
+  const claims = async () => (await provisionRegister(store.target.client).read())?.value.fields;
+  const before = await claims();
+  const seen: unknown[] = [];
+  const { untilUncached } = cacheGroup;
+  using _wait = spyOn(cacheGroup, "untilUncached").mockImplementation(async (...given) => {
+    seen.push(await claims());
+    await untilUncached(...given);
+  });
+  await store.apply(edited, { server: "" });
+  expect(await claims()).not.toEqual(before);
+  expect(seen[0]).toEqual(await claims());
 });
 
 test("a start ends the public reading that a policy gave, and refuses a file that contradicts --bucket", async () => {
