@@ -3,6 +3,7 @@ import { createServer } from "node:net";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { HttpControlDialer } from "../../../src/adapters/transport/http/control.ts";
+import { ask } from "../../../src/adapters/transport/links.ts";
 import { MemoryControlDialer } from "../../../src/adapters/transport/memory/control.ts";
 import { MemoryNetwork } from "../../../src/adapters/transport/memory/network.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
@@ -57,6 +58,27 @@ test.concurrent("a host that accepts the connection and stays silent is given up
   expect(await codeFrom(connection.getMap())).toBe("CLUSTER_UNREACHABLE");
   expect(performance.now() - startMs).toBeGreaterThan(CONNECT_MS - 50);
   mute.close();
+});
+
+test("a POST survives a kept connection that the server closes at that moment, and is repeated only once", async () => {
+  let [requests, answersAny] = [0, true];
+  using server = Bun.listen({
+    hostname: "127.0.0.1",
+    port: 0,
+    socket: {
+      data(socket) {
+        requests += 1;
+        if (socket.data || !answersAny) return socket.terminate();
+        socket.data = "used";
+        socket.write("HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n");
+      },
+    },
+  });
+  const post = () => ask({ origin: `http://127.0.0.1:${server.port}` }, "/", { method: "POST" });
+  expect([(await post()).status, (await post()).status, requests]).toEqual([200, 200, 3]);
+  answersAny = false;
+  await expect(post()).rejects.toMatchObject({ code: "ECONNRESET" });
+  expect(requests).toBe(5);
 });
 
 test("the leader's call has room for a map with 1,000 DataNodes and 1,000 large accounts, but other calls stay small", async () => {
