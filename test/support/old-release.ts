@@ -27,6 +27,8 @@ export const RELEASE_0_8_0 = { commit: "2f50978f", level: 4 } as const;
 export const RELEASE_0_9_0 = { commit: "c2610316", level: 4 } as const;
 /** This release adds resting, `qdfs encrypt`, SSE-C and large inline files, and knows store level 6. */
 export const RELEASE_0_10_0 = { commit: "b32e4b10c", level: 4 } as const;
+/** This release adds erasure codes by default, checksums of sections and closed open stores, and knows store level 7. */
+export const RELEASE_0_11_0 = { commit: "7bd58d8fa", level: 4 } as const;
 
 const BUILD = `commit=$1 dir=$2 built=$3
   if [ -e "$built" ]; then exit; fi

@@ -22,6 +22,7 @@ const RELEASES: { commit: string; minor: number; storeLevel: number; also: Store
   { ...old.RELEASE_0_6_0, minor: 6, storeLevel: 4, also: ["qdfs server"] },
   { ...old.RELEASE_0_7_0, minor: 7, storeLevel: 5, also: ["qdfs server"], encrypts: "qdfs server" },
   { ...old.RELEASE_0_10_0, minor: 10, storeLevel: 6, also: ["qdfs up", "qdfs server", "a list"], encrypts: "a list" },
+  { ...old.RELEASE_0_11_0, minor: 11, storeLevel: 7, also: ["qdfs up", "qdfs server", "a list"], encrypts: "qdfs server" },
 ];
 
 /** Kills each server as it marks its directory, and then in the middle of the transaction that converts its largest database. */

@@ -1,4 +1,4 @@
-/** A cluster of 0.10.0 is upgraded one server at a time, while clients write and read. */
+/** A cluster of 0.11.0 is upgraded one server at a time, while clients write and read. */
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -7,7 +7,7 @@ import { freePort } from "../../../src/tools/free-port.ts";
 import { canMount, TestMount } from "../../frontends/mount/harness.ts";
 import { builtBinary } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
-import { RELEASE_0_10_0, releaseOf } from "../../support/old-release.ts";
+import { RELEASE_0_11_0, releaseOf } from "../../support/old-release.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
 import { BUCKET, untilSettled } from "../machine-objects.ts";
 import { ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
@@ -27,7 +27,7 @@ test.if(WITH_MACHINES).each([
   await using network = await TestNetwork.create(count);
   const { machines } = network;
   const args = [...network.list(count), "--bucket", BUCKET];
-  for (const machine of machines) machine.binary = releaseOf(RELEASE_0_10_0.commit);
+  for (const machine of machines) machine.binary = releaseOf(RELEASE_0_11_0.commit);
   await network.startAll(args);
   await untilSettled(machines[0], count);
   const gateways = machines.map(({ s3 }) => new S3Caller({ endpoint: s3, ...ROOT_KEY }));
@@ -54,7 +54,7 @@ test.if(WITH_MACHINES)("a forgotten machine cannot give up the upgraded ones", a
   await using network = await TestNetwork.create(3);
   const [forgotten, ...others] = network.machines;
   const args = network.list(3);
-  for (const machine of network.machines) machine.binary = releaseOf(RELEASE_0_10_0.commit);
+  for (const machine of network.machines) machine.binary = releaseOf(RELEASE_0_11_0.commit);
   await network.startAll(args);
   await untilSettled(forgotten, 3);
   const upgrade = async (machines: readonly TestMachine[]) => {
@@ -75,8 +75,8 @@ test.if(WITH_MACHINES)("a forgotten machine cannot give up the upgraded ones", a
 
 /** A cluster with one SuperNode, and a gateway of each version. */
 async function separateServers(stack: AsyncDisposableStack, dataNodes: number) {
-  const options = { kind: "separate servers", minor: 10, dataNodes, superFlags: [...REPLACE_AFTER, "--expect", `${dataNodes}`] };
-  const store = stack.use(await Store.found(releaseOf(RELEASE_0_10_0.commit), options));
+  const options = { kind: "separate servers", minor: 11, dataNodes, superFlags: [...REPLACE_AFTER, "--expect", `${dataNodes}`] };
+  const store = stack.use(await Store.found(releaseOf(RELEASE_0_11_0.commit), options));
   await store.ok(["bucket", "create", BUCKET]);
   const port = await freePort();
   const gateway = new Server(["s3", "--port", `${port}`, "--gateways", "1"], [], store.gateway.env);
@@ -116,7 +116,7 @@ test.if(LONG).each([
 );
 
 test.if(LONG && canMount)(
-  "a mount, a gateway and a command of 0.10.0 are refused, whether they run already or start",
+  "a mount, a gateway and a command of 0.11.0 are refused, whether they run already or start",
   async () => {
     await using stack = new AsyncDisposableStack();
     const { store, startGateway, s3 } = await separateServers(stack, 3);
