@@ -206,9 +206,10 @@ export class LocalCluster {
   }
 
   async status(): Promise<ClusterStatus> {
-    const [status] = await this.rows<ClusterStatus>(["status"]);
-    if (status === undefined) throw new Error("qdfs status printed nothing");
-    return status;
+    // The command also prints its row if it fails because files are unavailable.
+    const { stdout, stderr } = await this.run(["status", "--json"]);
+    if (stdout.length === 0) throw new Error(`qdfs status printed nothing: ${stderr.slice(-600)}`);
+    return JSON.parse(stdout.toString());
   }
 
   /**

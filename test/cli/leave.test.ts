@@ -1,11 +1,12 @@
 /** What `drain`, `remove --dead`, `quorum set` and `storage set` wait for. */
 import { expect, spyOn, test } from "bun:test";
 import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
-import { formatLacking, formatRebuilt, lackingFields, leaveProgress, mayLackData } from "../../src/cli/administration/leave.ts";
+import { formatLacking, formatRebuilt, lackingFields, leaveProgress } from "../../src/cli/administration/leave.ts";
 import { progressPrinter, waitFor } from "../../src/cli/administration/wait.ts";
 import { Output } from "../../src/cli/output/output.ts";
 import { drained, quorumInForce, replaced, restored, stored, untilReached } from "../../src/client/admin/goals.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
+import { formatStorageStatus } from "../../src/core/views/storage.ts";
 import type { StatusReply } from "../../src/core/wire/generated/messages.ts";
 import { NodeState, Standing } from "../../src/core/wire/generated/messages.ts";
 import { observationsOf } from "../core/doctor/fakes.ts";
@@ -63,6 +64,7 @@ test("a dead DataNode is replaced when the copies and shards exist, not when it 
   const unfinished = [
     { quorums: [{ n: 3 }, { n: 2 }] },
     { storage: { ...REPORTED, moving: 27 } },
+    { nodes: done.nodes.map((row) => ({ ...row, catchingUp: 5 })) },
     { storage: { ...REPORTED, current: false } },
     { storage: null, nodes: done.nodes.map((row) => ({ ...row, mayHoldShards: true })) },
   ];
@@ -77,7 +79,7 @@ test("a replacement does not wait for shards that a full disk cannot take, and n
   const stuck = waitingFor("dn-1, dn-2");
   expect(await endOf(replaced(4), [...Array(4).fill(waitingFor("dn-1")), stuck])).toBe(stuck);
   expect(formatLacking(stuck)).toBe(
-    ", but 7 chunks may still lack shards. Those that belong on dn-2 wait until there is room. `qdfs storage` shows the progress",
+    ", but some files may lack a copy until dn-2 has room, and 7 chunks may still lack shards. Those that belong on dn-2 wait until there is room. `qdfs storage` shows the progress",
   );
 });
 
@@ -106,11 +108,26 @@ test("a rebuild that has met damage does not claim that every file has its copie
   const withAlarm = (kind) => ({ ...status, raised: [1, 2].map((node) => ({ node, alarm: { kind, count: 2, words: [] } })) });
   const [harmless, damaged] = [withAlarm("low-space"), withAlarm("corrupt")];
   const fewShards = { ...status, storage: { ...REPORTED, unreadable: 1 } };
-  expect([harmless, damaged, fewShards].map(mayLackData)).toEqual([false, true, true]);
   expect(formatRebuilt(harmless)).toBe("every file has 3 copies");
   expect(formatRebuilt(damaged)).toStartWith("the rebuild has ended, but some copies are damaged");
   expect(formatRebuilt(fewShards)).toStartWith("the rebuild has ended, but 1 chunk cannot be read");
-  expect(lackingFields(damaged)).toEqual({ chunksShortOfShards: 0, damagedCopies: 4 });
+  expect(lackingFields(damaged)).toEqual({ chunksShortOfShards: 0, damagedCopies: 4, mayLackCopies: [] });
+});
+
+test.each([
+  ["is full", { full: [3] }, "dn-3 has room"],
+  ["is down", { dead: [2] }, "dn-2 is up"],
+  ["has no room for repairs", { status: { raised: [{ node: 1, alarm: { kind: "repair-waits" } }] } }, "dn-1 has room"],
+])("neither a rebuild nor the storage's state claims all copies while another disk %s", (_, world, until) => {
+  const status = { ...observationsOf(world).status, storage: { ...REPORTED, settled: true } };
+  expect(formatRebuilt(status)).toBe(`the rebuild has ended, but some files may lack a copy until ${until}`);
+  expect(formatStorageStatus(status)[0]).toEndWith("nothing is left to convert");
+});
+
+test("a full disk without partitions lacks no copy", () => {
+  const { status } = observationsOf({ full: [4], statuses: { 4: { partitions: 0 } } });
+  expect(formatRebuilt(status)).toBe("every file has 3 copies");
+  expect(formatStorageStatus({ ...status, storage: { ...REPORTED, settled: true } })[0]).toEndWith("all as it should be");
 });
 
 test("progress is printed at once in the beginning, and later less and less often", () => {

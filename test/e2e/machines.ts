@@ -281,6 +281,13 @@ export class TestMachine {
     return lines.filter(Boolean).map((line) => JSON.parse(line));
   }
 
+  /** The row of `qdfs status --json`, also if the command fails because files are unavailable. */
+  async status() {
+    const { stdout, stderr } = await this.run(["status", "--json"]);
+    if (stdout.length === 0) throw new Error(`qdfs status on ${this.name} printed nothing: ${stderr}`);
+    return JSON.parse(stdout.toString());
+  }
+
   async remove(): Promise<void> {
     await this.crash();
     this.#holder.kill("SIGKILL");

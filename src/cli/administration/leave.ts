@@ -6,6 +6,7 @@ import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
 import { formatCopies, formatDuration, formatFiles, formatMany, formatSize } from "../../core/base/units.ts";
 import { thinStripes } from "../../core/cluster/capacity/storage.ts";
+import { formatLagging, laggingNodes } from "../../core/cluster/health/lagging.ts";
 import { standingOf, writesEverywhere } from "../../core/cluster/map/standing.ts";
 import { formatOutlook, formatRebalance } from "../../core/views/cluster.ts";
 import { formatStorageStatus } from "../../core/views/storage.ts";
@@ -90,10 +91,21 @@ function formatShardsLeft({ node, shards = 0, shardBytes = 0, mayHoldShards }: N
   return shards === 0 ? "" : ` and ${formatMany(shards, "shard")} (${formatSize(shardBytes)})`;
 }
 
+interface LackingFields {
+  readonly chunksShortOfShards: number;
+  readonly damagedCopies: number;
+  /** The DataNodes that are down or have no room, and so may have missed writes. */
+  readonly mayLackCopies: readonly string[];
+}
+
 /** The JSON fields that say what could not be restored. */
-export function lackingFields(status: StatusReply | undefined): Record<"chunksShortOfShards" | "damagedCopies", number> {
+export function lackingFields(status: StatusReply | undefined): LackingFields {
   const storage = status?.storage;
-  return { chunksShortOfShards: storage ? thinStripes(storage) + storage.unreadable : 0, damagedCopies: damagedCopies(status) };
+  return {
+    chunksShortOfShards: storage ? thinStripes(storage) + storage.unreadable : 0,
+    damagedCopies: damagedCopies(status),
+    mayLackCopies: status ? laggingNodes(status).map(({ node }) => nodeName(node)) : [],
+  };
 }
 
 /** A rebuild skips data of which no intact copy is left. The DataNodes that have the damaged copies raise an alarm. */
@@ -101,24 +113,22 @@ function damagedCopies(status: StatusReply | undefined): number {
   return status?.raised.reduce((sum, { alarm }) => sum + (alarm.kind === "corrupt" ? alarm.count : 0), 0) ?? 0;
 }
 
-/** Whether the rebuild may have skipped data, so that the failed disk may have its last intact copy. */
-export function mayLackData(status: StatusReply | undefined): boolean {
-  return damagedCopies(status) > 0 || (status?.storage?.unreadable ?? 0) > 0;
-}
-
-/** The result of a rebuild that has ended. */
+/** The result of a rebuild that has ended. It claims all copies only if nothing is lacking. */
 export function formatRebuilt(status: StatusReply): string {
+  const lacking = formatLacking(status);
+  if (lacking !== "") return `the rebuild has ended${lacking}`;
   const shards = (status.storage?.shardBytes ?? 0) > 0 ? " or is stored as shards" : "";
-  const result = mayLackData(status) ? "the rebuild has ended" : `every file has ${formatCopies(status.policy.n)}${shards}`;
-  return `${result}${formatLacking(status)}`;
+  return `every file has ${formatCopies(status.policy.n)}${shards}`;
 }
 
 /** What could not be restored, as the end of a sentence. Empty if everything was. */
 export function formatLacking(status: StatusReply | undefined): string {
   if (status === undefined) return "";
   const damage = "some copies are damaged or missing, so files may be unreadable (see `qdfs doctor`)";
-  const lacking = [...(damagedCopies(status) > 0 ? [damage] : []), ...formatShardsLacking(status)];
-  return lacking.length === 0 ? "" : `, but ${andList(lacking)}`;
+  const lacking = [damagedCopies(status) > 0 ? damage : "", formatLagging(status), ...formatShardsLacking(status)].filter(
+    Boolean,
+  );
+  return lacking.length === 0 ? "" : `, but ${lacking.join(", and ")}`;
 }
 
 function formatShardsLacking(status: StatusReply): readonly string[] {

@@ -115,6 +115,8 @@ export function replaced(number: NodeNumber): Goal {
     if (row !== undefined && standingOf(row.node) !== Standing.DEAD)
       throw new QdfsError("WRONG_STATE", `${nodeName(number)} is no longer declared dead: run the command again`);
     if (row !== undefined || quorums.some(({ n }) => n < policy.n)) return false;
+    // A DataNode that has just returned lacks the writes that it has missed. A full one may never get them.
+    if (nodes.some(({ node, catchingUp }) => catchingUp > 0 && node.state === NodeState.UP && !node.full)) return false;
     if (!storage) return !nodes.some(({ mayHoldShards }) => mayHoldShards);
     // Stripes that cannot be read cannot be rebuilt either, and a full disk may never get room.
     const isStuck = storage.moving <= chunksOutOfReach(storage) || fullHolders(status).length > 0;

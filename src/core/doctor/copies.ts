@@ -201,7 +201,8 @@ function restoreHints(lost: readonly LostVersion[], backups: readonly BackupStat
   return [...new Set(hints)];
 }
 
-function thinFiles({ files }: Observations): readonly DoctorFinding[] {
+function thinFiles(observations: Observations): readonly DoctorFinding[] {
+  const { files } = observations;
   const thin = files?.thin.filter(({ lostVersion }) => lostVersion === undefined) ?? [];
   if (files === undefined || thin.length === 0) return [];
   const of = files.isAll ? `all ${formatCount(files.checked)} files` : `${formatCount(files.checked)} files`;
@@ -211,8 +212,11 @@ function thinFiles({ files }: Observations): readonly DoctorFinding[] {
     thin.length <= 3
       ? thin.map(({ path }) => shellCommand`qdfs repair ${typedName(path)}`)
       : [shellCommand`qdfs repair ${typedName(first?.path ?? "")}`, "qdfs repair"];
+  // A repair cannot write to a full disk.
+  const full = fullOf(observations, answering(observations));
+  const room = thin.some(({ lacking }) => lacking.some(({ node }) => full.includes(node))) ? roomHints(observations) : [];
   const severity = thin.some(({ copies }) => copies === 0) ? "critical" : "warning";
-  return [finding("thin-files", severity, what, { count: thin.length, examples: thin.map(formatThin), fix })];
+  return [finding("thin-files", severity, what, { count: thin.length, examples: thin.map(formatThin), fix: [...room, ...fix] })];
 }
 
 /** Reports files with the same name as a directory. S3 allows that, but a local file system cannot hold both. */

@@ -1,7 +1,8 @@
 /** Findings about disks: free space, and the alarms that DataNodes raise. */
 
 import { nodeName } from "../base/ids.ts";
-import { shellCommand } from "../base/shell.ts";
+import { shellCommand, shellQuote } from "../base/shell.ts";
+import { oneLine } from "../base/text.ts";
 import { formatSize } from "../base/units.ts";
 import { inlineLimitOf } from "../cluster/capacity/inline-limit.ts";
 import { shortagesOf } from "../cluster/capacity/room.ts";
@@ -12,7 +13,7 @@ import { REFUSED_FILES, REFUSED_FILES_ADVICE, reportsRefusedFiles } from "../clu
 import { hasOnlyCopies } from "../cluster/map/standing.ts";
 import { withStanding } from "../cluster/membership/leave.ts";
 import { canDrain } from "../cluster/membership/replacement.ts";
-import { FREE_BYTES_MIN } from "../limits.ts";
+import { FREE_BYTES_MIN, MIB } from "../limits.ts";
 import type { ClusterMap, NodeAlarm, NodeStatus } from "../wire/generated/messages.ts";
 import { NodeState, Standing } from "../wire/generated/messages.ts";
 import { drain, lastResortHints, moreRoom } from "./disk-advice.ts";
@@ -37,7 +38,13 @@ export function storageFindings(observations: Observations): readonly DoctorFind
 /** How to make room on disks that are full or nearly so. */
 export function roomHints({ map, status }: Observations): readonly string[] {
   const isMoving = map.partitions.some(({ sets }) => sets.length > 1);
+  const short = (status?.nodes ?? []).filter((node) => isShortOfRoom(map, node, 0));
+  const quarantines = short.filter((node) => quarantinedBytesOf(node) >= MIB);
+  // A purge deletes the owner's data for good, so it is no advice for disks that have only filled up with damaged files.
+  const isOnlyQuarantine = quarantines.length > 0 && short.every((node) => !isShortOfRoom(map, node, quarantinedBytesOf(node)));
+  if (isOnlyQuarantine) return quarantines.map(quarantineHint);
   return [
+    ...quarantines.map(quarantineHint),
     ...(isMoving ? ["qdfs status   # data is moving; a disk that it leaves frees the space a minute later"] : []),
     "df -h   # if other files fill the disk, move them away, or enlarge the disk; qdfs notices the room by itself",
     "qdfs du --reclaimable",
@@ -45,6 +52,25 @@ export function roomHints({ map, status }: Observations): readonly string[] {
     ...moreRoom(map),
     ...(canDrainFullest(map, status?.nodes ?? []) ? [drain("NODE", "moves all its data to others")] : []),
   ];
+}
+
+function quarantinedBytesOf({ fileSystem }: NodeStatus): number {
+  return fileSystem?.quarantinedBytes ?? 0;
+}
+
+/** Whether the DataNode would be reported as full or filling, even with `freedBytes` more. */
+function isShortOfRoom({ policy }: ClusterMap, report: NodeStatus, freedBytes: number): boolean {
+  if (report.node.state === NodeState.DOWN || report.version === "") return false;
+  const then = { ...report, freeBytes: report.freeBytes + freedBytes };
+  const isFilling = hasLittleSpace(policy, then) || then.usedBytes >= DOCTOR_FILLING_SHARE * canHoldBytes(then);
+  return isFilling || then.freeBytes < FREE_BYTES_MIN || Boolean(report.lacksInodes);
+}
+
+function quarantineHint(report: NodeStatus): string {
+  const name = nodeName(report.node.number);
+  const folder = oneLine(shellQuote(`${report.fileSystem?.dataDir || "DIR"}/quarantine`));
+  const size = formatSize(quarantinedBytesOf(report));
+  return `${shellCommand`qdfs scrub --node ${name} --until-done`}   # ${size} of damaged files are in ${folder}. Delete them once this has succeeded; if it lacks room, move them to another disk first`;
 }
 
 /** Whether the others can take the data of the DataNode with the least free space. */

@@ -5,6 +5,7 @@ import type { Column } from "../base/table.ts";
 import { formatCount, formatDuration, formatFiles, formatMany, formatPhi, formatSize } from "../base/units.ts";
 import { formatCode } from "../cluster/capacity/storage.ts";
 import { canHoldBytes } from "../cluster/capacity/total-space.ts";
+import { laggingNodes } from "../cluster/health/lagging.ts";
 import { STATE_NAMES } from "../cluster/health/state-names.ts";
 import { NO_ADDRESS } from "../cluster/map/map.ts";
 import { standingOf } from "../cluster/map/standing.ts";
@@ -198,7 +199,8 @@ export function formatUnconfirmed(rows: readonly NodeRow[]): Readonly<Record<str
 export function formatQuorumMeaning(status: StatusReply): string {
   const { n, w, r, sinceMs } = status.policy;
   const meaning = n === 1 ? "1 copy of each file" : `${n} copies of each file; a write needs ${w} and a read ${r}`;
-  return `${meaning} (quorum n=${n},w=${w},r=${r})${sinceMs || status.quorums.length === 0 ? "" : ", not in force yet"}`;
+  const line = `${meaning} (quorum n=${n},w=${w},r=${r})${sinceMs || status.quorums.length === 0 ? "" : ", not in force yet"}`;
+  return laggingNodes(status).length === 0 ? line : `${line}, but some may be missing`;
 }
 
 /** The quorum in words. */

@@ -11,6 +11,7 @@ import {
   formatStorageWork,
   thinStripes,
 } from "../cluster/capacity/storage.ts";
+import { formatLagging } from "../cluster/health/lagging.ts";
 import { isLeaderless } from "../cluster/map/supernodes.ts";
 import type { SetStorageReply, StatusReply, StorageScheme, StorageStatus } from "../wire/generated/messages.ts";
 
@@ -102,7 +103,8 @@ export function formatStorageStatus(status: StatusReply): readonly string[] {
     return [`storage ${formatCode(storage)}: the space in shards and copies is unknown while no SuperNode leads`];
   const { copyBytes, shardBytes, settled, waitsFor, collectingWaitsFor, unreadable, spares } = storage;
   const thin = thinStripes(storage);
-  const work = settled ? "all as it should be" : formatStorageWork(storage);
+  const isWhole = thin === 0 && formatLagging(status) === "";
+  const work = settled ? (isWhole ? "all as it should be" : "nothing is left to convert") : formatStorageWork(storage);
   const least = spares.findIndex((count) => count > 0);
   return [
     `storage ${formatCode(storage)}: ${formatSize(shardBytes)} in shards, ${formatSize(copyBytes)} in copies; ${work}`,

@@ -42,3 +42,18 @@ test("nobody is told to stop a server for a rewrite that would be refused", () =
   const { fix } = trashFindings(observationsOf({ statuses })).find(({ kind }) => kind === "database-needs-rewrite");
   expect(fix[0]).toContain("first free 3.0 MiB");
 });
+
+test("nobody is told to purge a disk that damaged files have filled", () => {
+  const hintsWith = (quarantinedBytes: number, other = {}) => {
+    const fileSystem = { device: "1", usedBytes: 0, dataDir: "/mnt/a b", quarantinedBytes };
+    return roomHints(observationsOf({ statuses: { 1: { freeBytes: MIB, usedBytes: 100 * MIB, fileSystem }, 2: other } })).join(
+      "\n",
+    );
+  };
+  expect(hintsWith(8_192 * MIB)).toMatch(
+    /^qdfs scrub --node dn-1 .* 8.0 GiB of damaged files are in '\/mnt\/a b\/quarantine'[^\n]*$/,
+  );
+  for (const hints of [hintsWith(2 * MIB), hintsWith(8_192 * MIB, { freeBytes: MIB })])
+    expect(hints).toMatch(/quarantine.*qdfs purge/s);
+  expect(hintsWith(0)).not.toContain("quarantine");
+});

@@ -77,6 +77,7 @@ test.concurrent.if(LONG)("a cluster with too few DataNodes says what it waits fo
   expect(exit).toBe(Exit.UNAVAILABLE);
   expect(stderr).toMatch(/CLUSTER_WAITING|wait/i);
   expect((await small.status()).state).toBe("unavailable");
+  for (const flags of [[], ["--json"]]) expect((await small.run(["status", ...flags])).exit).toBe(Exit.UNAVAILABLE);
 });
 
 test.concurrent("a data directory of another cluster, or of another role, is refused and left untouched", async () => {

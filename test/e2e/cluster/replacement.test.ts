@@ -82,7 +82,7 @@ test.if(WITH_MACHINES)(
     await node3.crash();
     await untilSuggested(node2, "qdfs recover");
     expect(await refused(node2, ["recover"])).toMatch(/may be lost.*1 copy instead of 3.*--accept-loss/s);
-    expect(await type(node2, "lost-majority")).toEndWith("the cluster is in service, with 1 copy of each file\n");
+    expect(await type(node2, "lost-majority")).toEndWith("the cluster is in service, and now keeps 1 copy of each file\n");
     await objects.putSome(node2);
     await objects.compare(node2);
     await node2.ok(["token", "create", "--name", "afterwards"]);

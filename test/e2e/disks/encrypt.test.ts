@@ -226,7 +226,7 @@ test.if(WITH_MACHINES)("a cluster with direct shards is converted one machine at
     await machine.ok(["encrypt", list[0], "--key-file", keyFile]);
     await objects.putSome(other);
     await machine.start([...list, "--encrypt", "--key-file", keyFile]).ready;
-    await until(async () => (await other.rows(["status"]))[0].nodes.every(({ state }) => state === "up"), "all DataNodes are up");
+    await until(async () => (await other.status()).nodes.every(({ state }) => state === "up"), "all DataNodes are up");
     for (const each of [machine, other]) {
       await objects.putSome(each);
       await objects.compare(each);

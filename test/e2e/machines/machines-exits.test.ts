@@ -88,7 +88,7 @@ test.if(WITH_MACHINES)("the second of two machines goes on without the first, wh
   expect(await accountOwners(node2)).toEqual(["node2"]);
   node1.wipe();
   await node1.start(args).ready;
-  await until(async () => (await node1.rows(["status"]))[0].quorum.n === 2, "two copies");
+  await until(async () => (await node1.status()).quorum.n === 2, "two copies");
   await objects.compare(node1);
 });
 

@@ -44,7 +44,7 @@ async function serverOn(network: TestNetwork, sizes: readonly string[], firstCom
     /** Waits until the disks have dropped the data that has moved away, which they do in several rounds. */
     async untilMoved(copies = 1) {
       const freeMib = async () => Number(await shell("df --output=avail -m data1 | tail -1"));
-      await until(async () => (await freeMib()) > 80 && (await machine.rows(["status"]))[0].rebalance === null, "data has moved");
+      await until(async () => (await freeMib()) > 80 && (await machine.status()).rebalance === null, "data has moved");
       const mostCopies = () => {
         const chunks = [...sizes.keys()].map((index) => `data${index + 1}/dn1/chunks`).join(" ");
         return shell(`find ${chunks} -ignore_readdir_race -type f -printf '%f\\n' | sort | uniq -c | sort -n | tail -1`);
@@ -60,7 +60,7 @@ async function serverOn(network: TestNetwork, sizes: readonly string[], firstCom
       expect(await objects.putIfRoom(machine, 40, MIB / 4)).toBe(true);
       await objects.compare(machine);
       expect(await machine.ok(["user", "ls"])).toContain("alice");
-      expect((await machine.rows(["status"]))[0].quorum.n).toBe(copies);
+      expect((await machine.status()).quorum.n).toBe(copies);
       expect(server.log()).not.toContain("added disk");
     },
   };
@@ -168,5 +168,5 @@ test.if(WITH_MACHINES)("three full machines get room from another disk in each, 
   await until(async () => (await disksWith(75 * MIB)) === 6, "data has moved");
   expect(await objects.putIfRoom(first, 40, MIB / 4)).toBe(true);
   await objects.compare(first);
-  expect((await first.rows(["status"]))[0].quorum.n).toBe(3);
+  expect((await first.status()).quorum.n).toBe(3);
 });

@@ -198,7 +198,7 @@ test.if(WITH_MACHINES)(
     await node1.stop();
 
     await Promise.all([node1, node2].map((machine) => machine.start(network.list(2), {}).ready));
-    await until(async () => (await node2.rows(["status"]))[0].quorum.n === 2, "there are two copies");
+    await until(async () => (await node2.status()).quorum.n === 2, "there are two copies");
     const removing = [...network.list(3), "--remove-minio"];
     const third = node3.start(removing, {});
     await third.says("node1 still runs with a shorter list");

@@ -107,7 +107,7 @@ test("every bad token gets a sentence that says what to do", async () => {
   await using other = await startCluster({ superFlags: ["--secure"], nodes: 0, wait: false });
   const [own, foreign] = [tokenIn([cluster.address]), tokenIn([other.address])];
   if (own === undefined || foreign === undefined) throw new Error("the clusters are not secure");
-  await cluster.ok(["status", "--supernode", other.address]); // so its certificate is known here
+  await cluster.ok(["nodes", "--supernode", other.address]); // so its certificate is known here
   const revoked = await tokenFor("--name", "former");
   await cluster.ok(["token", "revoke", "former"]);
   const tokens = {

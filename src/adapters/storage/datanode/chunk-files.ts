@@ -46,6 +46,7 @@ import { readDirectly, readFileRange } from "../files/direct-read.ts";
 import { DirectorySync, syncDirectoryNow } from "../files/directory-sync.ts";
 import { spaceIn, usedBytesIn } from "../files/disk-space.ts";
 import { fileFailure, isOutOfSpace } from "../files/file-failure.ts";
+import { FolderSize } from "../files/folder-size.ts";
 import { GroupFlush } from "../files/group-flush.ts";
 import { requireClaim } from "../files/held-claims.ts";
 import { InodeCounter, inodesIn } from "../files/inodes.ts";
@@ -97,6 +98,7 @@ export class DiskChunkFiles implements ChunkFiles {
   /** Undefined: staged files are not accepted. */
   readonly #staging: string | undefined;
   readonly #quarantine: string;
+  readonly #quarantineSize: FolderSize;
   readonly #key: SealingKey | undefined;
   readonly #sealedRanges: SealedRanges | undefined;
   readonly #directories = new DirectorySync();
@@ -106,7 +108,7 @@ export class DiskChunkFiles implements ChunkFiles {
   readonly #device: string;
   /** Only set on a network or FUSE volume. */
   readonly #remoteSpace: SpaceSampler<StatsFs> | undefined;
-  /** The number of writes and removals that have ended. */
+  /** The number of writes, removals and moves to the quarantine that have ended. */
   #changes = 0;
   #serial = 0;
   #supportsWriteOut = true;
@@ -148,6 +150,7 @@ export class DiskChunkFiles implements ChunkFiles {
     this.#inodes = new InodeCounter(this.#chunks);
     this.#incoming = join(this.#chunks, "incoming");
     this.#quarantine = join(dataDir, "quarantine");
+    this.#quarantineSize = new FolderSize(this.#quarantine, realRuntime().clock);
     for (const path of [this.#chunks, this.#incoming, this.#quarantine]) mkdirSync(path, { recursive: true });
     // The directory itself stays, because a pool could create it again on a disk that lacks the other directories.
     for (const name of readdirSync(this.#incoming)) clearDirectory(join(this.#incoming, name));
@@ -281,6 +284,7 @@ export class DiskChunkFiles implements ChunkFiles {
     const path = this.#pathOf(chunk);
     try {
       moveFileNow(path, join(this.#quarantine, name)); // at once, so that it cannot move a replacement of the file
+      this.#changes += 1;
     } catch (error) {
       if (systemCode(error) !== "ENOENT") throw fileFailure(error, path);
       if (name === chunk) await writeFile(join(this.#quarantine, name), "");
@@ -334,7 +338,14 @@ export class DiskChunkFiles implements ChunkFiles {
 
   fileSystem(): FileSystemUse | undefined {
     const usedBytes = this.#measure(usedBytesIn);
-    return usedBytes === undefined ? undefined : { device: this.#device, usedBytes, dataDir: resolve(this.#dataDir) };
+    if (usedBytes === undefined) return undefined;
+    const quarantinedBytes = this.#quarantineSize.bytes(`${usedBytes} ${this.#changes}`);
+    return {
+      device: this.#device,
+      usedBytes,
+      dataDir: resolve(this.#dataDir),
+      ...(quarantinedBytes > 0 && { quarantinedBytes }),
+    };
   }
 
   inodes(): Inodes {

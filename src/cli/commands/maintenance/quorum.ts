@@ -3,6 +3,7 @@ import { quorumInForce } from "../../../client/admin/goals.ts";
 import type { Client } from "../../../client/connect.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { formatCopies, formatDuration, formatFiles, formatMany, formatSize } from "../../../core/base/units.ts";
+import { formatLagging } from "../../../core/cluster/health/lagging.ts";
 import { formatQuorum, omitsReplicas, parseQuorumSpec, type QuorumSpec } from "../../../core/cluster/quorum/quorum-spec.ts";
 import { formatQuorumStatus, formatRebalance, quorumRow } from "../../../core/views/cluster.ts";
 import { formatEffects, quorumEffects } from "../../../core/views/quorum-effects.ts";
@@ -114,11 +115,14 @@ class QuorumSetCommand extends ClientCommand {
       return;
     }
     if (!isInForce) output.notice(formatQuorumPlan(reply, false));
-    const { policy } = await waitFor(client, output, quorumInForce(after), PROGRESS);
+    const status = await waitFor(client, output, quorumInForce(after), PROGRESS);
     const elapsedMs = Math.round(performance.now() - startedMs);
     const isUnchanged = isInForce && before.name === after.name;
-    const words = `the quorum ${formatQuorum(policy)} is ${isUnchanged ? "already in force" : `in force after ${formatDuration(elapsedMs)}`}`;
-    output.row({ ...fields, dryRun: false, inForce: true, elapsedMs }, words);
+    const words = `the quorum ${formatQuorum(status.policy)} is ${isUnchanged ? "already in force" : `in force after ${formatDuration(elapsedMs)}`}`;
+    output.row(
+      { ...fields, dryRun: false, inForce: true, elapsedMs },
+      [words, formatLagging(status)].filter(Boolean).join(", but "),
+    );
   }
 }
 

@@ -114,7 +114,10 @@ export class RecoverCommand extends ClientCommand {
           shellCommand`the cluster does not return to ${String(before)} copies by itself. When the new disks have joined, run: qdfs quorum set majority,n=${String(before)}`,
         );
       const short = plan.losingShards > 0 ? ". `qdfs doctor` names the large files that are lost" : "";
-      output.row({ ...row, state: "recovered" }, `the cluster is in service, with ${formatCopies(n)} of each file${short}`);
+      output.row(
+        { ...row, state: "recovered" },
+        `the cluster is in service, and now keeps ${formatCopies(n)} of each file${short}`,
+      );
       return Exit.DONE;
     });
   }

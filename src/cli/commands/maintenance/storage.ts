@@ -2,10 +2,12 @@ import { Command, Option } from "clipanion";
 import { isSettled, stored } from "../../../client/admin/goals.ts";
 import type { Client } from "../../../client/connect.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
+import { nodeName } from "../../../core/base/ids.ts";
 import { formatDuration } from "../../../core/base/units.ts";
 import { codeCommand } from "../../../core/cluster/capacity/code-advice.ts";
 import { formatCode } from "../../../core/cluster/capacity/storage.ts";
 import { fittingCode, schemeOf } from "../../../core/cluster/capacity/storage-plan.ts";
+import { formatLagging, laggingNodes } from "../../../core/cluster/health/lagging.ts";
 import { formatLayout } from "../../../core/views/layout.ts";
 import { layoutOf } from "../../../core/views/layout-figures.ts";
 import {
@@ -64,13 +66,15 @@ class StorageShowCommand extends ClientCommand {
     const layout = layoutOf(map, status);
     const sharesDisks = layout !== undefined && layout.fileSystems < layout.dataNodes;
     const offersDirectShards = layout !== undefined && (await shouldOfferDirectShards(client, map));
-    const isShort = (layout?.failuresWithoutLoss ?? 0) < scheme.survivesDisks;
+    const lagging = laggingNodes(status);
+    const isShort = (layout?.failuresWithoutLoss ?? 0) < scheme.survivesDisks || lagging.length > 0;
     const condition = sharesDisks ? " if each DataNode has its own disk" : " only once all disks are up and have their data";
     const words = [
       `${formatScheme(scheme)}${isShort ? condition : ""}`,
       ...(scheme.k === 0 ? [] : formatDropTime(scheme)),
       ...(scheme.directShards ? [DIRECT_SHARDS] : []),
       ...formatStorageStatus(status),
+      ...(lagging.length === 0 ? [] : [formatLagging(status)]),
       ...formatWaitingCopies(scheme, status.storage),
       ...formatLayout(layout, { code: map.storage, offersDirectShards }),
       ...(fitting && (layout === undefined || sharesDisks)
@@ -79,6 +83,7 @@ class StorageShowCommand extends ClientCommand {
     ];
     const fields = {
       settled: isSettled(status),
+      mayLackCopies: lagging.map(({ node }) => nodeName(node)),
       status: status.storage ? { uncheckedBytes: 0, droppingBytes: 0, ...status.storage } : null,
       layout: layout ?? null,
       fits: fitting ? formatCode(fitting) : null,

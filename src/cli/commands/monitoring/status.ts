@@ -61,7 +61,7 @@ export class StatusCommand extends ClientCommand {
     details: `
       Shows the state of the cluster. ok: every file can be read and written, and no copy is missing. degraded: copies or shards
       are missing or damaged, a disk is full, or no SuperNode leads. unavailable: some files cannot be read or written. The exit
-      code is 0 in all three states, so scripts should use --json or \`qdfs doctor\`.
+      code is 5 if the cluster is unavailable, also with --json, and otherwise 0. \`qdfs doctor\` fails for a degraded one, too.
 
       The first line is the verdict. The table has the machine and the path of each disk, if your token covers all files. -v adds
       the details, and explains them on stderr. --json always has them.
@@ -94,8 +94,10 @@ export class StatusCommand extends ClientCommand {
     const isBrief = !this.verbose;
     const layout = { isBrief, withWorkers: this.workers };
     return await this.withClient(async (client) => {
+      let isAvailable = true;
       const read = async () => {
         const status = await client.status({ partitions: true, eventual: this.watch, workers: this.workers });
+        isAvailable = status.state !== "unavailable";
         const map = await newestMap(client, status);
         const mirrors = await mirrorsIfAny(client, status);
         const diskProblems = await askForDiskProblems(map);
@@ -110,7 +112,7 @@ export class StatusCommand extends ClientCommand {
       };
       await show(output, { read }, this.watch);
       if (!output.options.json) output.explain(LEGEND);
-      return Exit.DONE;
+      return isAvailable || this.watch ? Exit.DONE : Exit.UNAVAILABLE;
     });
   }
 }

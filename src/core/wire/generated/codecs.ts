@@ -4085,13 +4085,14 @@ function writeHeartbeatReply(w: DirectWriter, m: Message): void {
   if (m.restMs != null) w.uint32(88).uint32(m.restMs);
 }
 function readFileSystemUse(r: StrictReader, outer: number): Message {
-  const m: Message = { device: "", usedBytes: 0, dataDir: "" };
+  const m: Message = { device: "", usedBytes: 0, dataDir: "", quarantinedBytes: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.device = r.string(); break;
       case 16: m.usedBytes = r.uint64(); break;
       case 26: m.dataDir = r.string(); break;
+      case 32: m.quarantinedBytes = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -4102,6 +4103,7 @@ function writeFileSystemUse(w: DirectWriter, m: Message): void {
   if (m.device != null) w.uint32(10).string(m.device);
   if (m.usedBytes != null) w.uint32(16).uint64(m.usedBytes);
   if (m.dataDir != null) w.uint32(26).string(m.dataDir);
+  if (m.quarantinedBytes != null) w.uint32(32).uint64(m.quarantinedBytes);
 }
 function readListRequest(r: StrictReader, outer: number): Message {
   const m: Message = { prefix: "", recursive: false, node: 0, limit: 0, after: "", eventual: false, kind: 0, restorable: false, withoutMoved: false, known: "" };

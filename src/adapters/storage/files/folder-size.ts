@@ -1,0 +1,42 @@
+/** The size of the files in a folder, counted in the background, so that asking for it never waits for the disk. */
+import { lstat, readdir } from "node:fs/promises";
+import { join } from "node:path";
+import type { Clock } from "../../../core/ports.ts";
+
+/** The pause between two counts is at least this long, and so long that counting takes at most a hundredth of the time. */
+const PAUSE_MS_MIN = 2_000;
+const PAUSE_PER_MS = 100;
+
+export class FolderSize {
+  readonly #path: string;
+  readonly #clock: Clock;
+  #sizeBytes = 0;
+  #countedStamp: string | undefined;
+  #dueMs = 0;
+
+  constructor(path: string, clock: Clock) {
+    this.#path = path;
+    this.#clock = clock;
+  }
+
+  /** The result of the last count. A new one begins only if `stamp` has changed, so that an idle disk is left alone. */
+  bytes(stamp: string): number {
+    if (stamp !== this.#countedStamp && this.#clock.monotonicMs() >= this.#dueMs) {
+      this.#countedStamp = stamp;
+      void this.#count();
+    }
+    return this.#sizeBytes;
+  }
+
+  /** What cannot be read counts as nothing: the size is only for advice, and the owner may be deleting the files just now. */
+  async #count(): Promise<void> {
+    const beganMs = this.#clock.monotonicMs();
+    this.#dueMs = Number.POSITIVE_INFINITY;
+    let sizeBytes = 0;
+    for (const name of await readdir(this.#path).catch(() => []))
+      sizeBytes += (await lstat(join(this.#path, name)).catch(() => undefined))?.size ?? 0;
+    this.#sizeBytes = sizeBytes;
+    const endedMs = this.#clock.monotonicMs();
+    this.#dueMs = endedMs + Math.max(PAUSE_MS_MIN, PAUSE_PER_MS * (endedMs - beganMs));
+  }
+}
