@@ -74,7 +74,7 @@ export const LEASE_MS = 20_000;
 /** Partitions of the key space. The number never changes in the life of a cluster. */
 export const PARTITIONS = 1024;
 /** Replicas of a partition. */
-export const REPLICAS_MAX = 7;
+export const REPLICAS_MAX = 9;
 /** Servers may use the cached settings of a bucket for this long after reading them. */
 export const SETTINGS_KNOWN_MS = 1_000;
 /** The largest leap of a counter that a client or SuperNode believes, and the most that a DataNode allows (leap-budget.ts). */

@@ -1,17 +1,18 @@
 /** Shared by the commands that set how large files are stored. */
 import type { Client } from "../../client/client.ts";
-import { type Code, isSameCode } from "../../core/cluster/capacity/storage.ts";
+import type { ProtectionWish } from "../../core/cluster/capacity/protection.ts";
+import { isSameCode } from "../../core/cluster/capacity/storage.ts";
+import { type BestProtection, bestProtection } from "../../core/views/best-protection.ts";
 import { formatStoragePlan, formatStorageStatus } from "../../core/views/storage.ts";
 import type { SetStorageReply, SetStorageRequest } from "../../core/wire/generated/messages.ts";
 import { declineDirectShards, shouldOfferDirectShards } from "../../frontends/buckets/direct-shards-offer.ts";
-import { defaultStorage } from "../../host/provisioning/default-storage.ts";
 import { newestMap } from "./newest-map.ts";
 import type { Progress } from "./wait.ts";
 
-/** What a new store on the cluster's disks gets. @throws QdfsError like defaultStorage and Client.status */
-export async function chooseStorage(client: Client): Promise<Code> {
+/** What a new store on the cluster's disks gets. @throws QdfsError like bestProtection and Client.status */
+export async function chooseProtection(client: Client, wish: ProtectionWish): Promise<BestProtection> {
   const status = await client.status({ eventual: true });
-  return defaultStorage(await newestMap(client, status), status);
+  return bestProtection(await newestMap(client, status), status, wish);
 }
 
 /** A new code has direct shards, unless the owner has turned them off, in this request or for the code in force. */

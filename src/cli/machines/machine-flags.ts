@@ -3,7 +3,6 @@ import { lookup } from "node:dns/promises";
 import { chmodSync, existsSync, statSync } from "node:fs";
 import { isIP } from "node:net";
 import { hostname } from "node:os";
-import { realRuntime } from "../../adapters/runtime/runtime.ts";
 import { ownHosts } from "../../adapters/transport/own-hosts.ts";
 import { parseClusterSecret } from "../../core/access/cluster-secret.ts";
 import { QdfsError } from "../../core/base/errors.ts";
@@ -11,23 +10,18 @@ import { shellCommand } from "../../core/base/shell.ts";
 import { stripQuotes } from "../../core/base/text.ts";
 import { isLoopback, parseCount } from "../../core/base/units.ts";
 import { whyCodeDoesNotFit } from "../../core/cluster/capacity/domains.ts";
+import { COPIES, type Disk, nodesOn, planProtection } from "../../core/cluster/capacity/protection.ts";
 import { riskOf } from "../../core/cluster/capacity/storage-plan.ts";
-import { parseQuorumSpec, type QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
-import { NodeState, type SetStorageRequest } from "../../core/wire/generated/messages.ts";
+import { formatQuorumSpec, parseQuorumSpec, type QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
+import type { SetStorageRequest } from "../../core/wire/generated/messages.ts";
 import { readSecretFile } from "../../host/local/small-file.ts";
 import { MACHINE_PORT_OFFSET } from "../../host/supervisor/machine-route.ts";
+import type { Directory } from "../../host/supervisor/machines/directories.ts";
 import { dataNodePort } from "../../host/supervisor/machines/disk-plan.ts";
 import type { Disks } from "../../host/supervisor/machines/disks.ts";
 import { awaitOwnMachine } from "../../host/supervisor/machines/late-start.ts";
-import {
-  copiesFor,
-  countDisks,
-  findOwnMachine,
-  type ListedMachine,
-  type MachineList,
-} from "../../host/supervisor/machines/machine-list.ts";
+import { copiesFor, findOwnMachine, type ListedMachine, type MachineList } from "../../host/supervisor/machines/machine-list.ts";
 import type { WaitingLog } from "../../host/supervisor/waiting-log.ts";
-import { newCluster } from "../../supernode/membership/first-map.ts";
 import { withReplicas } from "../flags/quorum-flag.ts";
 import { storageFor } from "../flags/storage-flags.ts";
 import { HTTP_PORT_OFFSET } from "../serve/server-command.ts";
@@ -99,7 +93,10 @@ export function protectSecretFile(file: string | undefined, isNew: boolean): rea
 
 export interface ClusterShape {
   readonly port: number;
-  readonly quorum: string;
+  /** The value of --quorum. */
+  readonly quorum: QuorumSpec | undefined;
+  /** The quorum of an existing store to which the list adds copies. It rises above three copies only by a command. */
+  readonly grownQuorum: QuorumSpec;
   readonly storage: SetStorageRequest | undefined;
 }
 
@@ -115,15 +112,24 @@ export function clusterShapeOf(flags: SupervisorFlags, list: MachineList): Clust
   if (flag !== undefined) throw usage(`${flag} cannot be combined with a list of directories, which decides what servers run`);
   if (flags.supernodes !== undefined && list.length > 1)
     throw usage("--supernodes cannot be combined with a list of several machines, which decides where SuperNodes run");
-  const disks = countDisks(list);
-  // A majority of two is both, so every write is on each disk. Reads then need only one of them.
-  const usual = list.length === 1 && disks === 2 ? "read-optimized" : "majority";
-  const quorum = withReplicas(flags.quorum ?? `${usual},n=${copiesFor(list)}`, copiesFor(list));
-  const policy = parseQuorumSpec(quorum);
-  if (policy.n > disks) throw usage(`--quorum ${quorum} needs ${policy.n} disks, but the list has ${disks}`);
+  const disks = disksOf(list);
+  const quorum = flags.quorum === undefined ? undefined : parseQuorumSpec(withReplicas(flags.quorum, copiesFor(list)));
+  if (quorum !== undefined && quorum.n > disks.length)
+    throw usage(`--quorum ${formatQuorumSpec(quorum)} needs ${quorum.n} disks, but the list has ${disks.length}`);
   const storage = storageFor(flags, Number.POSITIVE_INFINITY);
-  if (storage !== undefined && storage.k > 0) requireFit(storage, policy, list);
-  return { port: parseCount(flags.port, "--port", 1, FIRST_PORT_MAX), quorum, storage };
+  if (storage !== undefined && storage.k > 0) requireFit(storage, planProtection(disks, { quorum, code: storage }).quorum, disks);
+  const grownQuorum = planProtection(disks, { quorum, code: COPIES }).quorum;
+  return { port: parseCount(flags.port, "--port", 1, FIRST_PORT_MAX), quorum, grownQuorum, storage };
+}
+
+/** `directories` are those of this machine. The file systems of other machines are not known before they have joined. */
+export function disksOf(list: MachineList, own?: ListedMachine, directories: readonly Directory[] = []): readonly Disk[] {
+  return list.flatMap((machine) =>
+    machine.directories.map((path) => ({
+      hostId: machine.name,
+      fileSystem: machine === own ? directories.find((directory) => directory.path === path)?.device : undefined,
+    })),
+  );
 }
 
 /** The ports of S3 and the web console must not be those of the machine's other servers. @throws QdfsError BAD_USAGE */
@@ -136,14 +142,10 @@ export function requireSeparatePorts(frontPorts: readonly number[], port: number
   throw new QdfsError("BAD_USAGE", `S3 and the web console cannot use port ${clash}, which the cluster's servers need`, { hint });
 }
 
-function requireFit({ k, m, acceptRisk }: SetStorageRequest, policy: QuorumSpec, list: MachineList): void {
-  const hostIds = list.flatMap(({ name, directories }) => directories.map(() => name));
-  const unset = { grpc: "", http: "", zone: "", diskId: "", weight: 1, state: NodeState.UP };
-  const nodes = hostIds.map((hostId, index) => ({ ...unset, number: index + 1, hostId }));
-  const planned = { ...newCluster(policy, realRuntime().random), nodes };
-  const why = whyCodeDoesNotFit(planned, { k, m });
+function requireFit({ k, m, acceptRisk }: SetStorageRequest, policy: QuorumSpec, disks: readonly Disk[]): void {
+  const why = whyCodeDoesNotFit({ nodes: nodesOn(disks), policy }, { k, m });
   if (why !== undefined) throw usage(`--storage ${k}+${m} does not fit the list: ${why}`);
-  const risk = acceptRisk ? "" : riskOf({ ...planned, storage: { k, m, dropCopiesAfterMs: 0, holders: [] } });
+  const risk = acceptRisk ? "" : riskOf({ policy, storage: { k, m } });
   if (risk !== "") throw usage(`--storage ${risk}. Add --accept-risk to use it anyway`);
 }
 

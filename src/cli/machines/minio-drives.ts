@@ -6,14 +6,14 @@ import { messageOf, QdfsError } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { formatSize } from "../../core/base/units.ts";
 import { formatCode } from "../../core/cluster/capacity/storage.ts";
-import { formatQuorum, parseQuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
+import { formatQuorum, formatQuorumSpec, type QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
 import type { StatusReply } from "../../core/wire/generated/messages.ts";
 import { hasMoveRecord } from "../../host/minio/migration-record.ts";
 import {
-  chooseCode,
-  chooseReplicas,
   describeLowerTolerance,
+  describeSaferLayout,
   findMinioCode,
+  matchMinio,
   requireSimilarSize,
 } from "../../host/minio/parity.ts";
 import { findAwaitedDisks, findAwaitedRedundancy } from "../../host/minio/readiness.ts";
@@ -63,20 +63,19 @@ export async function openTakeover(
 }
 
 export interface MovePlan {
-  readonly quorum: string;
+  readonly quorum: QuorumSpec;
   /** The cluster must be running. `onStorage` is called once the storage is as it will stay. */
   hooksFor(cluster: StartedCluster, onStorage: (client: Client) => Promise<void>): CopyHooks;
 }
 
 /** `--storage` and `--quorum` replace the choices that match MinIO's parity. */
-export function planMove(paths: readonly string[], given: ClusterShape, hasQuorumFlag: boolean, output: Output): MovePlan {
+export function planMove(paths: readonly string[], given: ClusterShape, output: Output): MovePlan {
   const minio = findMinioCode(openMinioDrives(paths));
-  const isChosen = hasQuorumFlag || given.storage !== undefined;
-  const replicas = chooseReplicas(minio, paths.length);
-  const quorum = isChosen || replicas <= parseQuorumSpec(given.quorum).n ? given.quorum : `majority,n=${replicas}`;
-  const policy = parseQuorumSpec(quorum);
+  const isChosen = given.quorum !== undefined || given.storage !== undefined;
+  const matching = matchMinio(minio, paths.length, { quorum: given.quorum, code: given.storage });
+  const policy = matching.quorum;
   // A single parity shard is weaker than three copies, but it is what MinIO had.
-  const storage = given.storage ?? { ...chooseCode(minio, paths.length, policy.n), acceptRisk: true };
+  const storage = given.storage ?? { ...matching.code, acceptRisk: true };
   const hooksFor: MovePlan["hooksFor"] = (cluster, onStorage) => ({
     async prepare(client, isResumed) {
       const awaitDisks = (): Promise<void> => awaitStatus(client, cluster, findAwaitedDisks, "the copy of MinIO's data", output);
@@ -93,16 +92,18 @@ export function planMove(paths: readonly string[], given: ClusterShape, hasQuoru
       const layout = `large objects as ${formatCode(storage)}, and small ones with the quorum ${formatQuorum(policy)}`;
       output.notice(`MinIO has the erasure code ${formatCode(minio)}. qdfs stores ${layout}`);
       for (const text of describeLowerTolerance(minio, policy, storage)) output.warning(text, { lessTolerantThanMinio: text });
+      const safer = isChosen ? undefined : describeSaferLayout(matching, paths.length);
+      if (safer !== undefined) output.notice(safer);
     },
     checkSize({ finalBytes, peakBytes }, minioBytes) {
       const sizes = `${formatSize(finalBytes)}, and up to ${formatSize(peakBytes)} at first`;
       output.notice(`on all drives together, the copy takes about ${sizes}. MinIO's objects take ${formatSize(minioBytes)}`);
-      if (!isChosen) requireSimilarSize(finalBytes, minioBytes, `--quorum ${quorum}`);
+      if (!isChosen) requireSimilarSize(finalBytes, minioBytes, `--quorum ${formatQuorumSpec(policy)}`);
     },
     settle: (client) => awaitStatus(client, cluster, findAwaitedRedundancy, "--prepare", output),
     finish: onStorage,
   });
-  return { quorum, hooksFor };
+  return { quorum: policy, hooksFor };
 }
 
 /** All machines may have the same command, so it is no error if MinIO's drives are on another one. */

@@ -4,10 +4,12 @@ import { resolve } from "node:path";
 import type { Client } from "../../client/client.ts";
 import { assert, type Exit, QdfsError } from "../../core/base/errors.ts";
 import { formatMany, parseCount } from "../../core/base/units.ts";
-import type { Code } from "../../core/cluster/capacity/storage.ts";
+import type { ProtectionWish } from "../../core/cluster/capacity/protection.ts";
 import { SUPERNODES_MAX } from "../../core/cluster/map/supernodes.ts";
+import { formatQuorumSpec, type QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
 import { PARITY_SHARDS_MAX } from "../../core/limits.ts";
 import type { SetStorageRequest } from "../../core/wire/generated/messages.ts";
+import { matchMinio } from "../../host/minio/parity.ts";
 import type { VolumeFlags } from "../../host/minio/volume.ts";
 import { provisionStorage } from "../../host/provisioning/redundancy.ts";
 import { sourceOf } from "../../host/provisioning/server-start.ts";
@@ -26,7 +28,7 @@ import {
 } from "../../host/supervisor/machines/machine-list.ts";
 import { reserveRange } from "../../host/supervisor/port-ranges.ts";
 import { WaitingLog } from "../../host/supervisor/waiting-log.ts";
-import { chooseStorage, setStorage } from "../administration/storage.ts";
+import { chooseProtection, setStorage } from "../administration/storage.ts";
 import { checkChildFlags } from "../flags/child-flags.ts";
 import { DEFAULTS } from "../flags/defaults.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";
@@ -113,7 +115,6 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     list,
     own,
     directories: list.length === 1 ? await disks.inspect() : [],
-    hasQuorumFlag: flags.quorum !== undefined,
     parity: command.parity,
     superNodes: flags.supernodes === undefined ? undefined : parseCount(flags.supernodes, "--supernodes", 1, SUPERNODES_MAX),
     gateways: { count: wanted.gateways, isChosen: command.front.gateways !== undefined },
@@ -121,7 +122,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   };
   refuseStrayWords(command.volumes, disks.directories);
   // The memory must be divided now. The rest of the plan waits until the disks are mounted, and MinIO's drives have been read.
-  const { processes } = planLayout({ ...facts, parity: highestParityOn(facts.directories) ?? facts.parity });
+  const { processes } = planLayout({ ...facts, quorum: facts.quorum ?? widestQuorumOn(facts.directories) });
   const gateways = processes.gateway;
   const memoryOf = applyMemory(flags.memory, "gateway", processes, output);
   const mirror = await prepareMirror(flags, output);
@@ -159,8 +160,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   await awaitDisks(disks, owner, port + MACHINE_PORT_OFFSET, log);
   refuseStrayWords(command.volumes, disks.directories); // The store may be on a disk that was mounted late.
   const takeover = begun ?? (await openTakeover(disks.directories, list, minioFlags, output));
-  const move =
-    takeover?.volume.isDone === false ? planMove(takeover.volume.roots, shape, flags.quorum !== undefined, output) : undefined;
+  const move = takeover?.volume.isDone === false ? planMove(takeover.volume.roots, shape, output) : undefined;
   const plan = planLayout({
     ...facts,
     ...(move && { quorum: move.quorum, parity: undefined }),
@@ -185,7 +185,8 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     disks,
     secret,
     keyFiles,
-    quorum: plan.quorum,
+    firstQuorum: formatQuorumSpec(plan.quorum),
+    quorum: formatQuorumSpec(shape.grownQuorum),
     superNodes: { ...plan.superNodes, takenPorts: frontPorts.flatMap((one) => [one, one - HTTP_PORT_OFFSET]) },
     restored: flags.restored,
     nodeFlags: command.childArguments("datanode", { ...passedOn, memory: memoryOf("datanode") }),
@@ -196,7 +197,8 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     }),
     carryOver: (admin, anonymous, wasOpen) => carryOver(admin, anonymous, { runtime, wasOpen, say }),
     onFounding: async (admin) => {
-      if (storage === undefined && move === undefined) await foundStorage(admin, plan.code, output);
+      if (storage === undefined && move === undefined)
+        await foundProtection(admin, { failures: command.parity, quorum: shape.quorum }, say);
     },
     onComplete: storage !== undefined && move === undefined ? declareStorage : undefined,
     describeLayout: () => describeLayout({ address: machine.address, runtime }, variables),
@@ -230,23 +232,22 @@ function requireSomethingToPrepare({ prepare }: VolumeFlags, takeover: MinioTake
   if (prepare && takeover === undefined) throw nothingToPrepare();
 }
 
-/** The highest parity that a move from these directories can need. Undefined unless they are drives of MinIO. */
-function highestParityOn(directories: readonly Directory[]): number | undefined {
+/** The widest quorum that a move from these directories can need. Undefined unless they are drives of MinIO. */
+function widestQuorumOn(directories: readonly Directory[]): QuorumSpec | undefined {
   if (!directories.some(({ failure }) => failure?.details.isDrive)) return undefined;
-  return Math.min(PARITY_SHARDS_MAX, Math.floor(directories.length / 2));
+  return matchMinio({ k: 0, m: PARITY_SHARDS_MAX }, directories.length).quorum;
 }
 
 /**
- * Gives a store its first storage, before it serves S3. An interrupted first start may have founded the store with another
- * quorum than `planned` needs, and may have set a code, which then stays.
+ * Gives a store its first storage, before it serves S3. The quorum changes if the directories of another machine turn out to
+ * share a file system, or if an interrupted first start had other flags. A code that such a start has set stays.
  */
-async function foundStorage(admin: Client, planned: Code | undefined, output: Output): Promise<void> {
-  const { policy, storage } = await admin.refreshMap();
-  const isUnmet = planned !== undefined && policy.n !== planned.m + 1;
-  const { k, m } = storage ?? (isUnmet ? undefined : planned) ?? (await chooseStorage(admin));
-  if (k > 0) await applyStorage(admin, { k, m }, true, (text) => output.notice(text));
-  const text = `the store keeps n=${policy.n}, because an earlier start has created it with that quorum`;
-  if (isUnmet) output.warning(text, { layout: text });
+async function foundProtection(admin: Client, wish: ProtectionWish, say: (text: string) => void): Promise<void> {
+  const { storage } = await admin.refreshMap();
+  const { quorum, code } = await chooseProtection(admin, { ...wish, code: storage ?? undefined });
+  await admin.setQuorum({ ...quorum, dryRun: false });
+  // A single parity shard is weaker than three copies, but then the owner has asked for it.
+  if (code.k > 0) await applyStorage(admin, { k: code.k, m: code.m, acceptRisk: code.m === wish.failures }, true, say);
 }
 
 async function applyStorage(

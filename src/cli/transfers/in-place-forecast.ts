@@ -6,12 +6,12 @@ import { shellCommand } from "../../core/base/shell.ts";
 import { andList } from "../../core/base/text.ts";
 import { formatSize } from "../../core/base/units.ts";
 import { formatCode } from "../../core/cluster/capacity/storage.ts";
-import { parseQuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
+import { formatQuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
 import { type Downtime, describeDowntime, estimateDowntime } from "../../host/minio/downtime.ts";
 import { readInventory } from "../../host/minio/inventory.ts";
 import { describeSetAside, measureTree } from "../../host/minio/leftovers.ts";
 import { CLUSTER_DIRECTORY, type MoveRecord, readMoveRecord } from "../../host/minio/migration-record.ts";
-import { chooseCode, chooseReplicas, findMinioCode, isSimilarSize } from "../../host/minio/parity.ts";
+import { describeSaferLayout, findMinioCode, isSimilarSize, matchMinio } from "../../host/minio/parity.ts";
 import { type FileSystemRoom, type MeasuredDrive, PlannedRoom } from "../../host/minio/planned-room.ts";
 import { countPreparableBytes } from "../../host/minio/preparable.ts";
 import { sumOf } from "../../host/minio/progress.ts";
@@ -41,9 +41,10 @@ export async function forecastInPlace(output: Output, parts: SurveyParts, scan: 
   const { newCluster } = await import("../../supernode/membership/first-map.ts");
   progress.begin("checking the space");
   const [minio, count] = [findMinioCode(drives), drives.roots.length + drives.missing];
-  const replicas = chooseReplicas(minio, count);
-  const [quorum, code] = [`${count === 2 ? "read-optimized" : "majority"},n=${replicas}`, chooseCode(minio, count, replicas)];
-  const empty = newCluster(parseQuorumSpec(quorum), runtime.random);
+  const matching = matchMinio(minio, count);
+  const { quorum, code } = matching;
+  const replicas = quorum.n;
+  const empty = newCluster(quorum, runtime.random);
   const room = new PlannedRoom(empty, code, await measureDrives(output, parts), drives.missing);
   for (const { range } of survey.buckets)
     for await (const [, , , details] of readInventory(inventory, range)) {
@@ -65,7 +66,9 @@ export async function forecastInPlace(output: Output, parts: SurveyParts, scan: 
     output.text(
       `without --storage and --quorum, qdfs stores large objects as ${forecast.storage}, and small ones ${replicas} times`,
     );
-    warnOfGrowth(output, room.estimate.finalBytes, minioBytes, quorum);
+    const safer = describeSaferLayout(matching, count);
+    if (safer !== undefined) output.text(safer);
+    warnOfGrowth(output, room.estimate.finalBytes, minioBytes, formatQuorumSpec(quorum));
   }
   for (const line of [...fileSystems.map(describeRoom), ...describeDowntime(workload)]) output.text(line);
   if (!forecast.fitsToPrepare) adviseOtherDisks(output, forecast, parts);

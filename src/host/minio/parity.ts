@@ -1,10 +1,11 @@
 /** Finds MinIO's erasure code, and chooses a quorum and a code with which qdfs survives the loss of as many drives. */
 import { QdfsError } from "../../core/base/errors.ts";
 import { formatMany, formatSize } from "../../core/base/units.ts";
+import { COPIES, type ProtectionWish, planProtection } from "../../core/cluster/capacity/protection.ts";
 import type { Code } from "../../core/cluster/capacity/storage.ts";
-import { type QuorumSpec, REPLICAS_DEFAULT } from "../../core/cluster/quorum/quorum-spec.ts";
+import type { QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
 import { canRunCodes } from "../../core/erasure/kernel.ts";
-import { MIB, PARITY_SHARDS_MAX } from "../../core/limits.ts";
+import { MIB } from "../../core/limits.ts";
 import { STORAGE_CLASS } from "../../frontends/s3-protocol/attributes.ts";
 import { bucketsIn } from "./directory.ts";
 import type { Drives } from "./drives.ts";
@@ -16,6 +17,13 @@ import { walk } from "./walk.ts";
 const SAMPLE = { objectsPerBucket: 50, versions: 1_000 };
 /** A copy that exceeds MinIO's size by both this factor and these bytes needs the user's decision. */
 const GROWTH_MAX = { factor: 1.5, bytes: 1_024 * MIB };
+
+export interface MoveLayout {
+  /** How many drives may fail. */
+  readonly failures: number;
+  readonly quorum: QuorumSpec;
+  readonly code: Code;
+}
 
 /**
  * The code of the set with the most parity. MinIO records a code only with each version, and adds parity while a drive is away,
@@ -43,16 +51,31 @@ function* readParities(root: string): Generator<number> {
     }
 }
 
-/** Names and small objects are stored as copies, so they need one copy more than MinIO has parity shards. */
-export function chooseReplicas(minio: Code, disks: number): number {
-  return Math.min(disks, Math.max(REPLICAS_DEFAULT, Math.min(minio.m, PARITY_SHARDS_MAX) + 1));
+/**
+ * The quorum and the code of a move onto these drives. Each counts as a disk, as it did for MinIO. The code 0+0 stands for copies,
+ * which are all that a processor without AVX allows.
+ */
+export function matchMinio(minio: Code, drives: number, flags: Omit<ProtectionWish, "failures"> = {}): MoveLayout {
+  return layoutFor(drives, { ...flags, failures: Math.max(1, minio.m) });
 }
 
-/** The result 0+0 stands for copies, which are all that a processor without AVX allows. */
-export function chooseCode(minio: Code, disks: number, replicas: number): Code {
-  const m = Math.min(Math.max(1, minio.m), PARITY_SHARDS_MAX, replicas - 1);
-  const k = Math.min(minio.k + minio.m, disks) - m;
-  return m >= 1 && k >= 2 && canRunCodes() ? { k, m } : { k: 0, m: 0 };
+function layoutFor(drives: number, wish: ProtectionWish): MoveLayout {
+  const { failures, quorum, codes } = planProtection(
+    Array.from({ length: drives }, () => ({ hostId: "own" })),
+    wish,
+  );
+  return { failures, quorum, code: (canRunCodes() && codes[0]) || COPIES };
+}
+
+/** What the default of a new store would cost. Undefined unless it survives more drives than `kept` does. */
+export function describeSaferLayout(kept: MoveLayout, drives: number): string | undefined {
+  const safer = layoutFor(drives, {});
+  if (safer.failures <= kept.failures) return undefined;
+  const spaceOf = ({ code, quorum }: MoveLayout): number => Number((code.k > 0 ? 1 + code.m / code.k : quorum.n).toFixed(2));
+  return (
+    `as with MinIO, ${formatMany(kept.failures, "drive")} may fail. After \`qdfs storage set auto\`, ${safer.failures} may, and ` +
+    `large objects take ${spaceOf(safer)} times their size instead of ${spaceOf(kept)}`
+  );
 }
 
 /** One sentence for each respect in which qdfs tolerates fewer failed drives than a set of MinIO did. */

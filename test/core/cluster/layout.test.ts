@@ -7,10 +7,10 @@ import { firstAssignment } from "../../../src/core/cluster/map/placement.ts";
 import { withStanding } from "../../../src/core/cluster/membership/leave.ts";
 import { parseQuorumSpec } from "../../../src/core/cluster/quorum/quorum-spec.ts";
 import { FREE_BYTES_MIN } from "../../../src/core/limits.ts";
+import { bestProtection } from "../../../src/core/views/best-protection.ts";
 import { formatLayout } from "../../../src/core/views/layout.ts";
 import { layoutOf } from "../../../src/core/views/layout-figures.ts";
 import { NodeState, Standing } from "../../../src/core/wire/generated/messages.ts";
-import { defaultStorage } from "../../../src/host/provisioning/default-storage.ts";
 import { mapOf, nodeOf, POLICY } from "./maps.ts";
 
 /** `devices` has a letter for each DataNode, which names its file system, and `hosts` its machine. `tib`: sizes other than 1. */
@@ -138,25 +138,30 @@ test.each(["abcd", "aaaa", "abcdef"])("direct shards are offered for the code in
   expect(lines).toContainEqual(expect.stringMatching(/run: QDFS_SERVER_DIR=\/a qdfs storage set 2\+2 --direct-shards$/));
 });
 
+const defaultStorage = (map, status) => bestProtection(map, status, {}).code;
+
 test.each([
-  ["three disks", "abc", {}, "copies"],
-  ["four disks", "abcd", {}, "2+2"],
-  ["five disks", "abcde", {}, "2+2"],
-  ["six disks", "abcdef", {}, "4+2"],
-  ["twelve disks", "abcdefghijkl", {}, "4+2"],
-  ["one file system", "aaaaaa", {}, "copies"],
-  ["two directories on one file system", "aabcde", {}, "copies"],
-  ["three machines with two disks each", "abcdef", { hosts: "xxyyzz" }, "4+2"],
-  ["four machines", "abcd", { hosts: "wxyz" }, "2+2"],
-  ["two machines with three disks each", "abcdef", { hosts: "xxxyyy" }, "2+2"],
-  ["a machine with three of four disks", "abcd", { hosts: "xxxy" }, "copies"],
-  ["a somewhat smaller disk", "abcd", { tib: { a: 0.8 } }, "2+2"],
-  ["one small disk of four", "abcd", { tib: { a: 0.2 } }, "copies"],
-  ["one small disk of six", "abcdef", { tib: { a: 0.2 } }, "2+2"],
-  ["two copies", "abcdef", { quorum: "majority,n=2" }, "copies"],
-  ["five copies", "abcdef", FIVE, "copies"],
-])("the storage of a new store with %s", (_, devices, options, code) => {
-  expect(formatCode(defaultStorage(...cluster(devices, options)))).toBe(code);
+  ["three disks", "abc", {}, "n=3 copies"],
+  ["four disks", "abcd", {}, "n=4 2+2"],
+  ["five disks", "abcde", {}, "n=5 3+2"],
+  ["six disks", "abcdef", {}, "n=5 4+2"],
+  ["twelve disks", "abcdefghijkl", {}, "n=5 10+2"],
+  ["one file system", "aaaaaa", {}, "n=3 copies"],
+  ["two directories on one file system", "aabcde", {}, "n=3 copies"],
+  ["four machines with two directories on one file system each", "aabbccdd", { hosts: "wwxxyyzz" }, "n=3 2+2"],
+  ["three machines with two disks each", "abcdef", { hosts: "xxyyzz" }, "n=5 4+2"],
+  ["four machines", "abcd", { hosts: "wxyz" }, "n=4 2+2"],
+  ["two machines with three disks each", "abcdef", { hosts: "xxxyyy" }, "n=3 2+2"],
+  ["a machine with three of four disks", "abcd", { hosts: "xxxy" }, "n=3 copies"],
+  ["one small disk of four", "abcd", { tib: { a: 0.2 } }, "n=4 2+2"],
+  ["one small disk of six", "abcdef", { tib: { a: 0.2 } }, "n=5 3+2"],
+  ["two copies", "abcdef", { quorum: "majority,n=2" }, "n=2 5+1"],
+  ["five copies", "abcdef", FIVE, "n=5 4+2"],
+])("the quorum and the storage of a new store with %s", (_, devices, options, expected) => {
+  const { quorum, code } = bestProtection(...cluster(devices, options), {
+    quorum: options.quorum && parseQuorumSpec(options.quorum),
+  });
+  expect(`n=${quorum.n} ${formatCode(code)}`).toBe(expected);
 });
 
 test("one processor without AVX rules out a code, as a default and as advice", () => {

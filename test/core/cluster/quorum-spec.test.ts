@@ -54,7 +54,7 @@ describe("quorum specifications", () => {
   });
 
   test("an invalid specification is refused", () => {
-    for (const spec of ["", ",", "w=x", "n=0,w=0,r=0", "n=3,w=4,r=2", "n=3,w=0,r=3", "n=8,w=8,r=8", "w=2,r=2"]) refusal(spec);
+    for (const spec of ["", ",", "w=x", "n=0,w=0,r=0", "n=3,w=4,r=2", "n=3,w=0,r=3", "n=10,w=10,r=10", "w=2,r=2"]) refusal(spec);
     for (const spec of ["n=3,n=3,w=2,r=2", "n=-3", "n=3.5", "majority,w=2", "most", "n=3,q=2", "n=3,w="]) refusal(spec);
   });
 

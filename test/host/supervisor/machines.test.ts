@@ -8,6 +8,7 @@ import { clusterShapeOf, requireSeparatePorts } from "../../../src/cli/machines/
 import { adminSeedOf, formatClusterSecret, machineKeyOf, parseClusterSecret } from "../../../src/core/access/cluster-secret.ts";
 import { recoveredKey, sealedForRecovery } from "../../../src/core/access/recovery-key.ts";
 import { redactSecrets } from "../../../src/core/base/redact.ts";
+import { formatQuorumSpec } from "../../../src/core/cluster/quorum/quorum-spec.ts";
 import { Standing } from "../../../src/core/wire/generated/messages.ts";
 import { inspectDirectory, visitDirectory } from "../../../src/host/supervisor/machines/directories.ts";
 import { assignSlots, displacedBy, incompleteMachines, needsSuperNode } from "../../../src/host/supervisor/machines/disk-plan.ts";
@@ -111,7 +112,7 @@ describe("the list", () => {
 
   test("sets N, and an erasure code must fit its machines before anything is created", () => {
     const shape = (word, flags = {}) => clusterShapeOf({ port: "7000", acceptRisk: false, ...flags }, parseMachineList([word]));
-    expect(["/d{1...2}", "http://n{1...2}/d", "/d{1...3}"].map((word) => shape(word).quorum)).toEqual([
+    expect(["/d{1...2}", "http://n{1...2}/d", "/d{1...3}"].map((word) => formatQuorumSpec(shape(word).grownQuorum))).toEqual([
       "read-optimized,n=2",
       "majority,n=2",
       "majority,n=3",

@@ -23,7 +23,7 @@ import type { SetStorageReply, SetStorageRequest } from "../../../core/wire/gene
 import { shouldOfferDirectShards } from "../../../frontends/buckets/direct-shards-offer.ts";
 import { newestMap } from "../../administration/newest-map.ts";
 import { checkRoomForStorage } from "../../administration/room-check.ts";
-import { chooseStorage, STORAGE_PROGRESS, setStorage, withDirectShards } from "../../administration/storage.ts";
+import { chooseProtection, STORAGE_PROGRESS, setStorage, withDirectShards } from "../../administration/storage.ts";
 import { waitFor } from "../../administration/wait.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { storageOf, storageOptions } from "../../flags/storage-flags.ts";
@@ -137,7 +137,10 @@ class StorageSetCommand extends ClientCommand {
     const typed = this.words.join(" ");
     const given = typed === "auto" ? undefined : storageOf(typed, this);
     await this.withClient(async (client) => {
-      const wanted = await withDirectShards(client, given ?? storageOf(formatCode(await chooseStorage(client)), this));
+      const wanted = await withDirectShards(
+        client,
+        given ?? storageOf(formatCode((await chooseProtection(client, { quorum: client.map.policy })).code), this),
+      );
       await checkRoomForStorage(client, output, wanted);
       await (this.dryRun ? this.#plan(output, client, wanted) : this.#set(output, client, wanted));
     });

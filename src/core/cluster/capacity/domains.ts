@@ -9,10 +9,13 @@ import { type ClusterMap, type Node, Standing } from "../../wire/generated/messa
 import { hostOf } from "../map/placement.ts";
 import { placeable, standingOf } from "../map/standing.ts";
 import { ADAPTIVE_COPIES_MIN } from "../quorum/adaptive-quorum.ts";
-import { ADAPTIVE } from "../quorum/quorum-spec.ts";
+import { ADAPTIVE, type QuorumSpec } from "../quorum/quorum-spec.ts";
 import type { Code } from "./storage.ts";
 
 export type Domain = "zone" | "host" | "disk";
+
+/** The parts of a map that decide whether a code fits. */
+type Members = Pick<ClusterMap, "nodes"> & { readonly policy: QuorumSpec };
 
 /** The most shards of one stripe in one domain of each kind. */
 export type ShardLimits = Readonly<Record<Domain, number>>;
@@ -23,22 +26,22 @@ export function domainOf(node: Node, domain: Domain): unknown {
 }
 
 /** The number of failure domains of this kind. Nodes that were replaced count too, because they may return. */
-export function countDomains({ nodes }: ClusterMap, domain: Domain): number {
+export function countDomains({ nodes }: Members, domain: Domain): number {
   const staying = nodes.filter((node) => standingOf(node) === Standing.MEMBER || standingOf(node) === Standing.REPLACED);
   return new Set(staying.map((node) => domainOf(node, domain))).size;
 }
 
 /** The largest kind of domain of which the cluster has at least `count`. */
-export function largestDomain(map: ClusterMap, count: number): Domain {
+export function largestDomain(map: Members, count: number): Domain {
   return (["zone", "host"] as const).find((domain) => countDomains(map, domain) >= Math.max(2, count)) ?? "disk";
 }
 
 /** The copies that every acknowledged put has. An adaptive W varies, and shards must not move with it. */
-export function promisedCopies({ policy: { n, w, name } }: ClusterMap): number {
+export function promisedCopies({ policy: { n, w, name } }: Pick<Members, "policy">): number {
   return name === ADAPTIVE ? Math.min(n, ADAPTIVE_COPIES_MIN) : w;
 }
 
-export function shardLimits(map: ClusterMap, { m }: Code): ShardLimits {
+export function shardLimits(map: Members, { m }: Code): ShardLimits {
   const ofSeveral = (domain: Domain): number => (countDomains(map, domain) > 1 ? m : Number.POSITIVE_INFINITY);
   const limits = { zone: ofSeveral("zone"), host: ofSeveral("host"), disk: 1 };
   const domain = largestDomain(map, map.policy.n);
@@ -46,7 +49,7 @@ export function shardLimits(map: ClusterMap, { m }: Code): ShardLimits {
 }
 
 /** How many of a stripe's k+m shards the DataNodes can hold without exceeding the limit per failure domain. */
-export function fillablePlaces(map: ClusterMap, code: Code): number {
+export function fillablePlaces(map: Members, code: Code): number {
   const limits = shardLimits(map, code);
   const inHost = (nodes: readonly Node[]): number => Math.min(limits.host, nodes.length * limits.disk);
   const inZone = (nodes: readonly Node[]): number => Math.min(limits.zone, sumOver(nodes, "host", inHost));
@@ -60,7 +63,7 @@ function sumOver(nodes: readonly Node[], domain: Domain, count: (nodes: readonly
 }
 
 /** Explains why the DataNodes cannot hold all k+m shards of a stripe; undefined if they can. */
-export function whyCodeDoesNotFit(map: ClusterMap, code: Code): string | undefined {
+export function whyCodeDoesNotFit(map: Members, code: Code): string | undefined {
   const { k, m } = code;
   const fillable = fillablePlaces(map, code);
   if (fillable === k + m) return undefined;

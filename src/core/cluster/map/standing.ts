@@ -11,7 +11,7 @@ export function standingOf({ standing }: Node): Standing {
 }
 
 /** Nodes that may get partitions. */
-export function placeable(map: ClusterMap): readonly Node[] {
+export function placeable(map: Pick<ClusterMap, "nodes">): readonly Node[] {
   return map.nodes.filter((node) => standingOf(node) === Standing.MEMBER);
 }
 

@@ -121,6 +121,11 @@ export function formatQuorum(quorum: QuorumSpec): string {
   return quorum.name === "custom" ? numbers : `${quorum.name} (${numbers})`;
 }
 
+/** The shortest text that `parseQuorumSpec` reads as this quorum. */
+export function formatQuorumSpec({ n, w, r, name }: QuorumSpec): string {
+  return name === "custom" ? `n=${n},w=${w},r=${r}` : `${name},n=${n}`;
+}
+
 /** The name to show for a quorum. One that was given as numbers gets the name that stands for those numbers, if there is one. */
 export function quorumName({ n, w, r, name }: QuorumSpec): string {
   if (name !== "custom") return name;

@@ -58,8 +58,8 @@ export class ClusterFounder {
     secret: string,
     former?: Token,
   ): Promise<FoundedCluster> {
-    const { list, own, port, quorum, superFlags, keyFiles, runtime } = this.#options;
-    const creation = isMember(home.superNode) ? [] : ["--quorum", quorum, "--weights", "size"];
+    const { list, own, port, firstQuorum, superFlags, keyFiles, runtime } = this.#options;
+    const creation = isMember(home.superNode) ? [] : ["--quorum", firstQuorum, "--weights", "size"];
     // With --advertise, the SuperNode of a store that has served other machines agrees to return to loopback.
     const args = [...superFlags, "--secure", "--advertise", LOCAL_MACHINE, "--expect", String(countDisks(list)), ...creation];
     const wasOpen = isOpen(storedMapOf(home.superNode, keyFiles) ?? {});

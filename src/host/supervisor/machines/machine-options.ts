@@ -20,7 +20,9 @@ export interface MachineOptions {
   /** Reads the cluster secret. Undefined: none is given, or its file has been removed. */
   readonly secret: () => string | undefined;
   readonly keyFiles: KeyFiles | undefined;
-  /** The quorum of a new cluster, and of one that grows, as --quorum takes it. */
+  /** The quorum of a new cluster, as --quorum takes it. */
+  readonly firstQuorum: string;
+  /** The quorum of a cluster that gets more copies because the list has grown. */
   readonly quorum: string;
   /** On how many disks a single machine runs a SuperNode. */
   readonly superNodes: SuperNodeWish & {

@@ -1,0 +1,143 @@
+/**
+ * Derives the quorum, the erasure code and the number of SuperNodes from one number, m: how many disks may fail. Pure.
+ *
+ * W = m+1, so an acknowledged write survives m disks that are lost at once. N = 2m+1, or all disks if there are fewer, and
+ * R = N-m. Chunks get the roomiest code with m parity shards.
+ */
+import { sumBy } from "../../base/arithmetic.ts";
+import { formatMany } from "../../base/units.ts";
+import { PARITY_SHARDS_MAX } from "../../limits.ts";
+import { type Node, NodeState } from "../../wire/generated/messages.ts";
+import { isCode } from "../../wire/stripe.ts";
+import { countHosts, hostOf } from "../map/placement.ts";
+import { superNodesFor } from "../map/supernodes.ts";
+import { parseQuorumSpec, type QuorumSpec, quorumName, REPLICAS_DEFAULT } from "../quorum/quorum-spec.ts";
+import { promisedCopies, whyCodeDoesNotFit } from "./domains.ts";
+import type { Code } from "./storage.ts";
+
+/** How many disks may fail by default, from each number of disks on. Fewer disks get copies. */
+const DEFAULT_FAILURES: readonly { readonly fromDisks: number; readonly failures: number }[] = [{ fromDisks: 4, failures: 2 }];
+
+/** A wider stripe saves little more space, and a rebuild has to read all of it. */
+const SHARDS_MAX = 16;
+/** Three copies keep older data after the loss of two disks, so a code that replaces them does, too. */
+export const PARITY_OF_COPIES = REPLICAS_DEFAULT - 1;
+/** Fewer machines or zones cannot go on without any one of them, whatever the quorum is. */
+const DOMAINS_MIN = 3;
+
+export const COPIES: Code = { k: 0, m: 0 };
+
+/** The place of a DataNode, or of a directory that will get one. */
+export interface Disk {
+  /** Empty or absent: the disk has a machine of its own. */
+  readonly hostId?: string | undefined;
+  readonly zone?: string;
+  /** Disks with the same value fail together. Absent: it is not known, or does not matter. */
+  readonly fileSystem?: string | number | undefined;
+}
+
+/** What the owner has asked for. A quorum and a code take precedence over `failures`. */
+export interface ProtectionWish {
+  readonly failures?: number | undefined;
+  readonly quorum?: QuorumSpec | undefined;
+  readonly code?: Code | undefined;
+}
+
+export interface Protection {
+  /** Without how many disks everything is still read. */
+  readonly failures: number;
+  readonly quorum: QuorumSpec;
+  /** The codes that match the quorum and fit the disks, the roomiest first. Empty: large files are copies. */
+  readonly codes: readonly Code[];
+  readonly superNodes: number;
+  /** Why the disks allow fewer failures than were wanted. */
+  readonly obstacle: string | undefined;
+}
+
+/** Undefined: so few disks get copies. */
+export function defaultFailures(disks: number): number | undefined {
+  return DEFAULT_FAILURES.findLast(({ fromDisks }) => disks >= fromDisks)?.failures;
+}
+
+export function planProtection(disks: readonly Disk[], wish: ProtectionWish = {}): Protection {
+  const nodes = nodesOn(disks);
+  const wanted = wish.code?.m ?? wish.failures ?? defaultFailures(disks.length) ?? 0;
+  const obstacleTo = (m: number): string | undefined => findObstacle(disks, nodes, m, wish.code);
+  let m = wish.quorum ? 0 : Math.min(wanted, PARITY_SHARDS_MAX);
+  while (m > 0 && obstacleTo(m) !== undefined) m--;
+  // One failure is what three copies allow anyway, and they get a second parity shard unless the owner has asked for one.
+  const isDerived = m > 1 || (m === 1 && wanted === 1);
+  const quorum = wish.quorum ?? (isDerived ? quorumFor(m, disks.length) : quorumOfCopies(nodes));
+  const parity = isDerived ? m : parityFor(quorum, wish.quorum && wish.failures);
+  const codes = wish.code ? [wish.code].filter(isCode) : codesFor(nodes, quorum, parity);
+  return {
+    failures: Math.min(quorum.n - quorum.r, codes[0]?.m ?? quorum.n),
+    quorum,
+    codes,
+    superNodes: superNodesFor(quorum.n),
+    obstacle: wish.quorum || m >= wanted ? undefined : obstacleTo(m + 1),
+  };
+}
+
+/** The DataNodes that these disks would have. */
+export function nodesOn(disks: readonly Disk[]): readonly Node[] {
+  const unset = { grpc: "", http: "", diskId: "", weight: 1, state: NodeState.UP };
+  return disks.map(({ hostId = "", zone = "" }, index) => ({ ...unset, number: index + 1, hostId, zone }));
+}
+
+function quorumFor(m: number, disks: number): QuorumSpec {
+  const n = Math.min(disks, 2 * m + 1);
+  const quorum = { n, w: m + 1, r: n - m, name: "custom" };
+  return { ...quorum, name: quorumName(quorum) };
+}
+
+/** Up to three copies. A majority of two is both, so every write is on each disk, and reads need only one of them. */
+function quorumOfCopies(nodes: readonly Node[]): QuorumSpec {
+  const name = nodes.length === 2 && countHosts(nodes) === 1 ? "read-optimized" : "majority";
+  return parseQuorumSpec(`${name},n=${Math.max(1, Math.min(REPLICAS_DEFAULT, nodes.length))}`);
+}
+
+/** A stripe must survive what an acknowledged write does, and cannot survive more than its record, which has N copies. */
+function parityFor(policy: QuorumSpec, asked: number | undefined): number {
+  return Math.max(promisedCopies({ policy }) - 1, Math.min(asked ?? PARITY_OF_COPIES, policy.n - 1, PARITY_SHARDS_MAX));
+}
+
+function codesFor(nodes: readonly Node[], policy: QuorumSpec, m: number): readonly Code[] {
+  const widest = Math.min(SHARDS_MAX, nodes.length);
+  return Array.from({ length: widest }, (_, fewer) => ({ k: widest - fewer - m, m })).filter(
+    (code) => isCode(code) && whyCodeDoesNotFit({ nodes, policy }, code) === undefined,
+  );
+}
+
+/** Why these disks cannot give the layout for m failures, with this code if there is one. Undefined: they can. */
+function findObstacle(disks: readonly Disk[], nodes: readonly Node[], m: number, code: Code | undefined): string | undefined {
+  if (m > PARITY_SHARDS_MAX) return `qdfs allows only ${PARITY_SHARDS_MAX}`;
+  const needed = Math.max(REPLICAS_DEFAULT, 2 * m);
+  if (disks.length < needed) return `that needs ${needed} disks, and the store has ${disks.length}`;
+  const fileSystems = new Set(disks.map((disk) => disk.fileSystem ?? disk)).size;
+  // A code with more parity needs more than three copies, wherever they are.
+  if (fileSystems < disks.length && (code?.m ?? 0) <= PARITY_OF_COPIES)
+    return `the ${disks.length} directories are on only ${formatMany(fileSystems, "file system")}`;
+  if (countHosts(nodes) === 2) return "a store on two machines keeps three copies";
+  const policy = quorumFor(m, disks.length);
+  const domain = findIndispensable(nodes, policy);
+  if (domain !== undefined) return `the disks are spread so unevenly that the store would then stop without one ${domain}`;
+  return code && whyCodeDoesNotFit({ nodes, policy }, code);
+}
+
+/** Whether one of three or more zones or machines would get so many replicas that the others lack a quorum. */
+function findIndispensable(nodes: readonly Node[], { n, w, r }: QuorumSpec): "zone" | "machine" | undefined {
+  const spare = n - Math.max(w, r);
+  const zones = [...Map.groupBy(nodes, ({ zone }) => zone).values()];
+  const inZone = mostInOne(zones, n);
+  if (zones.length >= DOMAINS_MIN && inZone > spare) return "zone";
+  const inHost = zones.map((zone) => mostInOne([...Map.groupBy(zone, hostOf).values()], Math.min(inZone, zone.length)));
+  return countHosts(nodes) >= DOMAINS_MIN && Math.max(...inHost) > spare ? "machine" : undefined;
+}
+
+/** The most of `count` replicas that one group gets when the groups take turns, as they do in map/placement.ts. */
+function mostInOne(groups: readonly (readonly Node[])[], count: number): number {
+  let turns = 1;
+  while (sumBy(groups, ({ length }) => Math.min(length, turns)) < count) turns++;
+  return turns;
+}
