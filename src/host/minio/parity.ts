@@ -52,8 +52,8 @@ function* readParities(root: string): Generator<number> {
 }
 
 /**
- * The quorum and the code of a move onto these drives. Each counts as a disk, as it did for MinIO. The code 0+0 stands for copies,
- * which are all that a processor without AVX allows.
+ * The quorum and the code of a move onto these drives. Each counts as a disk, as it did for MinIO. The code 0+0 stands for
+ * copies, which are all that a processor without AVX allows.
  */
 export function matchMinio(minio: Code, drives: number, flags: Omit<ProtectionWish, "failures"> = {}): MoveLayout {
   return layoutFor(drives, { ...flags, failures: Math.max(1, minio.m) });
