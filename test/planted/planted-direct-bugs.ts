@@ -21,9 +21,7 @@ export const DIRECT_BUGS: readonly PlantedBug[] = [
   {
     name: "writer-names-holders",
     wrong: "a writer's stripe may have other holders than the map (P57)",
-    edits: [
-      writers("if (!Bun.deepEquals(stripe.holders, holders.wantedFor(chunk, stripe)))", "if (stripe.holders.length === 0)"),
-    ],
+    edits: [writers("if (!Bun.deepEquals(stripe.holders, wanted))", "if (stripe.holders.length === 0)")],
     recipe,
     seed: 50_005,
   },
@@ -73,6 +71,7 @@ export const DIRECT_BUGS: readonly PlantedBug[] = [
 
 const test = "test/datanode/stripes/direct-shards.test.ts";
 const FINGERPRINTS_TEST = "test/datanode/stripes/checked-parity.test.ts";
+const NARROW_TEST = "test/datanode/stripes/narrow-stripes.test.ts";
 
 export const DIRECT_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   {
@@ -152,7 +151,7 @@ export const DIRECT_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   {
     name: "coded-beside-a-writers-stripe",
     wrong: "a replica encodes its copy although another replica keeps a writer's stripe (P58)",
-    edits: [steps("if (code?.directShards !== undefined)", "if (code?.directShards === true)")],
+    edits: [steps("if (code?.directShards !== undefined &&", "if (code?.directShards === true &&")],
     test,
   },
   ...disabledGuards("src/datanode/stripes/writer-stripes.ts", FINGERPRINTS_TEST, [
@@ -182,11 +181,27 @@ export const DIRECT_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
       "other bytes",
     ],
   ]),
+  ...disabledGuards("src/datanode/stripes/stripe-steps.ts", NARROW_TEST, [
+    [
+      "a stripe is replaced by one that lacks a shard (P78)",
+      "if (vouching.size < shards.length) throw",
+      "if (vouching.size < (recorded ? target.k : shards.length)) throw",
+      "refuses its shard",
+    ],
+  ]),
+  ...disabledGuards("src/datanode/stripes/next-step.ts", NARROW_TEST, [
+    [
+      "a narrow stripe that has lost a shard waits for the missing disk (P78)",
+      "holders.every(stays)",
+      "holders.some(stays)",
+      "loses a shard",
+    ],
+  ]),
   ...disabledGuards("src/client/chunks/direct-put.ts", FINGERPRINTS_TEST, [
     [
       "a writer sends shards of a chunk that has changed in its memory (P68)",
-      "shardsMatchChunk(encoded, bytes) ?",
-      "bytes.length > 0 ?",
+      "= shardsMatchChunk(encoded, bytes)",
+      "= bytes.length > 0",
       "flips in the chunk",
     ],
   ]),

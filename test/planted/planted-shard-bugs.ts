@@ -111,11 +111,7 @@ export const SHARD_BUGS: readonly UnitTestBug[] = [
       "return;",
     ],
     ["a writer's shards pass the check although they give other bytes", "isChunk && stored", "stored"],
-    [
-      "a writer's stripe may have another code than the map",
-      "if (!isSameCode(stripe, codeFor(map, stripe.sizeBytes)))",
-      "if (false)",
-    ],
+    ["a writer's stripe may have another code than the map", "if (stripe.m !== codeFor(map, stripe.sizeBytes)?.m)", "if (false)"],
     [
       "a replica takes the result of a check that has read other holders",
       "&& Bun.deepEquals(other?.holders, stripe.holders)",

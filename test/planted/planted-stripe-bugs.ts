@@ -23,7 +23,7 @@ export const STRIPE_BUGS: readonly PlantedBug[] = [
   {
     name: "stripe-of-an-earlier-code",
     wrong: "a stripe counts for any code (P41)",
-    edits: [nextStep("row !== undefined && !isSameCode(row.stripe, code)", "row !== undefined && code === undefined")],
+    edits: [nextStep("if (!isSameCode(row.stripe, code))", "if (row.stripe.k === 0)")],
     recipe: "recode",
     seed: 17,
   },

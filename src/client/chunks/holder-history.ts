@@ -1,18 +1,20 @@
 /**
  * Remembers how the DataNodes have answered this client's writes, so that a direct put (P57) can tell a busy holder from one that
  * is frozen. Slow reads do not count here: a reader turns to another shard after a moment, but a writer that gives up has to send
- * full copies.
+ * the chunk again, in a form that takes more space.
  */
 import type { NodeNumber } from "../../core/base/ids.ts";
 import type { Clock } from "../../core/ports.ts";
 
-/** After a holder has refused or failed a shard, chunks are written as copies for this long. */
+/** After a holder has refused or failed a shard, chunks are written without it for this long. */
 const FAILED_MS = 10_000;
 /**
- * A holder that was given up is avoided until it has stored a copy, for which no put waits. In case it gets none, it is tried
- * again after this long.
+ * A holder that was given up is avoided until it has stored a copy or a probe, for which no put waits. In case it gets none,
+ * it is tried again after this long.
  */
 const SILENT_MS_MAX = 600_000;
+/** The time between two shards that such a holder gets as a probe. */
+const PROBE_MS = 10_000;
 /** A busy node answers roughly in order. A request is stuck if one that was sent this much later has been answered. */
 const OVERTAKEN_MS = 1_000;
 
@@ -27,6 +29,7 @@ export class HolderHistory {
   readonly #answers: Readonly<Record<WriteKind, Answers>> = { bytes: new Map(), stripe: new Map() };
   readonly #failedUntilMs = new Map<NodeNumber, number>();
   readonly #silentUntilMs = new Map<NodeNumber, number>();
+  readonly #probedAtMs = new Map<NodeNumber, number>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -50,6 +53,14 @@ export class HolderHistory {
   progressAtMs(node: NodeNumber, kind: WriteKind, sentAtMs: number): number {
     const answer = this.#answers[kind].get(node);
     return answer !== undefined && answer.sentAtMs <= sentAtMs + OVERTAKEN_MS ? answer.atMs : Number.NEGATIVE_INFINITY;
+  }
+
+  /** Whether the node was silent, and should get a probe now. */
+  takeProbe(node: NodeNumber): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    if (!this.#silentUntilMs.has(node) || nowMs - (this.#probedAtMs.get(node) ?? -PROBE_MS) < PROBE_MS) return false;
+    this.#probedAtMs.set(node, nowMs);
+    return true;
   }
 
   isAvoided(node: NodeNumber): boolean {

@@ -24,7 +24,7 @@ export const FINDING_KINDS = {
   "unreadable-stripes": "large files cannot be read, because too few of their shards are within reach",
   "thin-stripes": "some shards are lost or out of reach",
   "few-copies-for-code": "there are too few copies for the erasure code",
-  "places-wait": "places for shards have no DataNode, so new files stay copies, and lost shards are not rebuilt",
+  "places-wait": "places for shards have no DataNode, so new files take more space, and lost shards are not rebuilt",
   "shards-kept": "disks fill faster while a DataNode with shards is away",
   "storage-changing": "not everything is stored with the chosen code yet",
   "code-fits": "an erasure code fits this cluster, and would save space",

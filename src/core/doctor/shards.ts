@@ -78,7 +78,7 @@ function fewerCopies({ map }: Observations): readonly DoctorFinding[] {
 function emptyPlaces({ map }: Observations): readonly DoctorFinding[] {
   const count = waitingPlaces(map);
   if (!map.storage || count === 0) return [];
-  const what = `${formatMany(count, "place")} for shards have no DataNode: new files stay copies, and lost shards are not rebuilt`;
+  const what = `${formatMany(count, "place")} for shards have no DataNode: new files take more space, and lost shards are not rebuilt`;
   const draining = map.nodes.filter((node) => standingOf(node) === Standing.DRAINING);
   const other = formatCode(fittingCode({ ...map, storage: null }));
   return [

@@ -75,14 +75,7 @@ export function formatStoragePlan(
   const isSame = before.k === after.k && before.m === after.m;
   const [now, then] = [diskBytes, Math.round(after.space * chunkBytes)].map((bytes) => formatSize(bytes));
   const estimate = `large files of ${formatSize(chunkBytes)}, with old versions and the trash, take ${after.k === 0 ? "about" : "at least"} ${then} instead of ${now}`;
-  const change = [
-    `from  ${formatScheme(before)}`,
-    `to    ${formatScheme(after)}`,
-    ...(chunkBytes === 0 ? [] : [estimate]),
-    ...(before.k > 0 && after.k > 0
-      ? ["each chunk becomes copies first, and needs their space until they are dropped again"]
-      : []),
-  ];
+  const change = [`from  ${formatScheme(before)}`, `to    ${formatScheme(after)}`, ...(chunkBytes === 0 ? [] : [estimate])];
   const lines = isSame ? [formatScheme(after)] : change;
   if (after.k === 0) return lines;
   return [

@@ -89,7 +89,8 @@ export function isCode({ k, m }: Pick<Stripe, "k" | "m">): boolean {
 /** Checks a stripe that comes from a disk or from another process. */
 export function isValidStripe(stripe: Stripe): boolean {
   const { k, m, sizeBytes, checksum, digest, checksums, holders } = stripe;
-  if (!isCode(stripe) || checksums.length !== k + m || holders.length !== k + m) return false;
+  // A narrow stripe may have a single data shard (P78).
+  if (!isCode({ k: k === 1 ? DATA_SHARDS_MIN : k, m }) || checksums.length !== k + m || holders.length !== k + m) return false;
   if (sizeBytes < 1 || sizeBytes > CHUNK_BYTES_MAX || !HEX_32_BYTES.test(digest)) return false;
   if (stripe.chunkDigest && !HEX_32_BYTES.test(stripe.chunkDigest)) return false;
   const sections = stripe.sectionBytes ? Math.ceil(shardBytesOf(stripe) / stripe.sectionBytes) : 0;

@@ -129,7 +129,8 @@ export class StripeRecords {
     const wanted = now === undefined && before.holders.includes(NO_HOLDER) ? this.#parts.holders.wantedFor(chunk, before) : [];
     for (const [place, named] of before.holders.entries()) {
       const node = named === NO_HOLDER ? (wanted[place] ?? NO_HOLDER) : named;
-      if (node === NO_HOLDER || now?.holders[place] === node) continue;
+      const isStillNamed = now?.holders[place] === node && now.checksums[place] === before.checksums[place];
+      if (node === NO_HOLDER || (isStillNamed && now.digest === before.digest)) continue;
       this.#parts.holders.hint(node, { chunks: [], shards: [shardName(chunk, before, place)] });
     }
   }

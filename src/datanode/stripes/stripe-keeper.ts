@@ -12,6 +12,7 @@ import { exponentialMs } from "../../core/base/concurrency/backoff.ts";
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { codeOf, messageOf } from "../../core/base/errors.ts";
 import type { ChunkId } from "../../core/base/ids.ts";
+import { isSameCode } from "../../core/cluster/capacity/storage.ts";
 import { chunkPartitionOf, configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { isKnownDamage } from "../../core/datanode-ports.ts";
 import { FREE_BYTES_MIN, MIGRATION_BYTES_PER_SEC } from "../../core/limits.ts";
@@ -20,7 +21,7 @@ import type { Worker } from "../../core/workers/worker.ts";
 import type { Workers } from "../../core/workers/workers.ts";
 import type { Holders } from "../chunks/shard-holders.ts";
 import { diskUsageOf } from "../health/disk-usage.ts";
-import { isDelayed, type Step } from "./next-step.ts";
+import { encodes, isDelayed, type Step } from "./next-step.ts";
 import { hasRoomForCopies, StripePlanner, type StripePlannerParts } from "./stripe-planner.ts";
 import type { SurveyFigures } from "./stripe-survey.ts";
 import { inOrder, type Task } from "./stripe-tasks.ts";
@@ -114,7 +115,7 @@ export class StripeKeeper {
     for (const chunk of chunks) {
       this.#planner?.lookAt(chunk);
       const task = this.#planner?.tasks.get(chunk);
-      if (task?.step === "code") Object.assign(task, { hasShards: true, retryAtMs: 0 });
+      if (task !== undefined && encodes(task.step)) Object.assign(task, { hasShards: true, retryAtMs: 0 });
     }
   }
 
@@ -163,7 +164,7 @@ export class StripeKeeper {
     const { busyEncodeDelayMs, encodeDelayMs, headStartMs } = this.#parts.stripeTiming;
     const delayMs = !isDelayed(step) || this.#planner?.isHurrying ? 0 : isYielding ? busyEncodeDelayMs : encodeDelayMs;
     const lagMs = isFirst || hasShards || step === "drop-copy" || step === "restore-copy" ? 0 : headStartMs;
-    const roomAtMs = step === "code" && !hasShards ? this.#encodeAtMs : 0;
+    const roomAtMs = encodes(step) && !hasShards ? this.#encodeAtMs : 0;
     return this.#parts.runtime.clock.monotonicMs() >= Math.max(retryAtMs, roomAtMs, sinceMs + delayMs + lagMs);
   }
 
@@ -188,7 +189,7 @@ export class StripeKeeper {
     }
     if (rank >= 0 && step !== "rebuild" && !this.worker.isStopped) {
       // Encoding takes much CPU time and is not urgent, so its concurrent steps divide one share of the time between them.
-      const workedMs = (runtime.clock.monotonicMs() - beganMs) * (step === "code" ? STEPS_IN_FLIGHT : 1);
+      const workedMs = (runtime.clock.monotonicMs() - beganMs) * (encodes(step) ? STEPS_IN_FLIGHT : 1);
       await this.worker.pause(Math.min(stripeTiming.workMsMax, this.worker.restMs(workedMs)));
     }
     await this.#keepToRate(step);
@@ -201,7 +202,8 @@ export class StripeKeeper {
       if (this.#refusals > 0) this.retryNow();
       this.#refusals = 0;
     }
-    if (step !== "code" || hasShards || stripeRecords.of(chunk) === undefined) return;
+    const stripe = stripeRecords.of(chunk)?.stripe;
+    if (!encodes(step) || hasShards || stripe === undefined || !isSameCode(stripe, maps.map.storage)) return;
     this.#refusals = 0;
     for (const node of replicasOf(configurationOf(maps.map, chunkPartitionOf(maps.map, chunk))))
       if (node !== maps.self) holders.hint(node, { chunks: [], shards: [], encoded: [chunk] });
@@ -215,7 +217,7 @@ export class StripeKeeper {
     log.debug("a chunk is not stored as it should be yet", { chunk, step, why: this.#failure });
     task.retryAtMs = clock.monotonicMs() + exponentialMs(retryMsMin, task.failures, retryMsMax);
     task.failures += 1;
-    if (step !== "code" || codeOf(error) !== "STORAGE_FULL") return;
+    if (!encodes(step) || codeOf(error) !== "STORAGE_FULL") return;
     // The chunk goes to the end of the queue, because others may have holders with room.
     Object.assign(task, { hasShards: false, order: task.order + 2 });
     this.#refusals += 1;

@@ -2,7 +2,7 @@
  * The steps by which a replica changes how one chunk is stored (next-step.ts). Each is one attempt (chunks/stripe-records.ts),
  * and may fail at any point: what it leaves behind are shards that nobody needs, and their holders collect these.
  *
- *     copy  --code-->  copy and stripe  --drop-copy-->  stripe  --rebuild, move-->  stripe  --restore-copy-->  copy
+ *     copy  --code-->  copy and stripe  --drop-copy-->  stripe  --rebuild, move, recode-->  stripe  --restore-copy-->  copy
  *                            a writer's stripe  --check-->  stripe or copy
  */
 
@@ -11,14 +11,14 @@ import { codeOf, ignoreFailure, isOperatingFailure, QdfsError } from "../../core
 import { type ChunkId, type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import type { AllocateBytes } from "../../core/base/memory/buffer-pool.ts";
 import { freeBytes } from "../../core/base/memory/free-bytes.ts";
-import { isSameCode } from "../../core/cluster/capacity/storage.ts";
+import { isSameCode, shardHoldersOf } from "../../core/cluster/capacity/storage.ts";
 import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
 import type { ChunkRow, NodeStore, StripeRow } from "../../core/datanode-ports.ts";
 import { type EncodedStripe, encodeStripe } from "../../core/erasure/encode-stripe.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { partsOfId } from "../../core/wire/extents.ts";
-import { type ChunkAt, NodeState, type Stripe } from "../../core/wire/generated/messages.ts";
+import { type ChunkAt, type ClusterMap, NodeState, type Stripe } from "../../core/wire/generated/messages.ts";
 import { sectionBytesOf } from "../../core/wire/sections.ts";
 import {
   awaitsScrub,
@@ -38,7 +38,7 @@ import type { RepairSpace } from "../health/repair-space.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { ChunkDigests } from "./chunk-digests.ts";
-import { type ChunkState, type NextStep, nextStep } from "./next-step.ts";
+import { type ChunkState, encodes, type NextStep, nextStep } from "./next-step.ts";
 import { asUnchecked, type Verdict, type WriterStripes, withMarks } from "./writer-stripes.ts";
 
 export interface StripeStepsParts {
@@ -57,6 +57,8 @@ export interface StripeStepsParts {
 
 /** `copy`: the replica needs a full copy after all. `wait`: it has to ask again when the other replicas have rebuilt a shard. */
 type TakeOver = "taken" | "copy" | "wait";
+
+type Target = Pick<Stripe, "k" | "m" | "holders">;
 
 export class StripeSteps {
   readonly #parts: StripeStepsParts;
@@ -89,7 +91,9 @@ export class StripeSteps {
       const recorded = stripeRecords.of(chunk);
       const next = nextStep(this.situation, chunk, row.sizeBytes, recorded);
       if (next === undefined || next.waitMs > 0 || next.waitsFor.length > 0) return;
-      if (recorded === undefined) await buffers.lendToEncode(row.sizeBytes, (allocate) => this.#code(attempt, row, allocate));
+      const target = targetOf(maps.map, chunk, next);
+      if (recorded === undefined || encodes(next.step))
+        await buffers.lendToEncode(row.sizeBytes, (allocate) => this.#code(attempt, row, recorded, target, allocate));
       else if (next.step === "drop-copy") await this.#dropCopy(attempt, row, recorded);
       else if (next.step === "restore-copy") await this.#restoreCopy(attempt, row, recorded);
       else if (next.step === "check") await this.#checkWriters(attempt, row, recorded);
@@ -98,29 +102,40 @@ export class StripeSteps {
   }
 
   /**
-   * Encodes the chunk, sends its shards and records the stripe (P40). Every replica encodes its own copy, so none relies on
-   * parity that another has computed.
+   * Encodes the chunk, sends its shards and records the stripe (P40). The bytes come from this replica's copy, or from its stripe
+   * of another code (P78). Every replica encodes them itself, so none relies on parity that another has computed.
    */
-  async #code(attempt: Attempt, row: ChunkRow, allocate: AllocateBytes): Promise<void> {
-    const { chunks, holders, maps } = this.#parts;
+  async #code(
+    attempt: Attempt,
+    row: ChunkRow,
+    recorded: StripeRow | undefined,
+    target: Target,
+    allocate: AllocateBytes,
+  ): Promise<void> {
+    const { chunks, maps } = this.#parts;
     const code = maps.map.storage;
-    if (code?.directShards !== undefined) await this.#parts.writerStripes.requireNoneElsewhere(row.chunk);
-    const bytes = await chunks.readCopy(row, allocate);
-    if (bytes === undefined || !code) return;
+    if (code?.directShards !== undefined && isSameCode(target, code))
+      await this.#parts.writerStripes.requireNoneElsewhere(row.chunk);
+    const bytes = await (recorded === undefined ? chunks.readCopy(row, allocate) : this.#read(row, recorded));
+    if (bytes === undefined) return;
     const digest = await this.#parts.digests.digestOf(row.chunk, bytes);
     const sectionBytes = sectionBytesOf(maps.map.policy);
-    const { stripe, shards } = encodeStripe(bytes, code, { allocate, digest, checksum: row.checksum, sectionBytes });
-    const wanted = holders.wantedFor(row.chunk, stripe);
+    const { stripe, shards } = encodeStripe(bytes, target, { allocate, digest, checksum: row.checksum, sectionBytes });
+    const placed = { ...stripe, holders: target.holders };
+    // No copy stays beside a stripe that replaces another, so the first replica has the holders read what they have already
+    // (P65).
+    const mustRead = recorded !== undefined && this.#replicasOf(row.chunk)[0] === maps.self;
     const { vouching, failure } = await this.#ensureShardsStored(
       row.chunk,
-      stripe,
-      wanted,
+      mustRead ? placed : stripe,
+      target.holders,
       [...shards.keys()],
       async (place) => shards[place],
       { repairBytes: shardBytesOf(stripe), encoding: true },
     );
     if (vouching.size < shards.length) throw failure;
-    await this.#record(attempt, { ...stripe, holders: wanted }, true);
+    await this.#record(attempt, placed, recorded === undefined);
+    if (recorded !== undefined) freeBytes(bytes);
   }
 
   /**
@@ -428,13 +443,20 @@ export class StripeSteps {
         const [found] = confirmed.stripes ?? [];
         if (found === undefined || found.hasCopy) return undefined;
         const { stripe } = found;
-        return isValidStripe(stripe) && stripe.checksum === checksum && isSameCode(stripe, maps.map.storage) ? stripe : undefined;
+        return isValidStripe(stripe) && stripe.checksum === checksum ? stripe : undefined;
       } catch (error) {
         if (!isOperatingFailure(error)) throw error;
       }
     }
     return undefined;
   }
+}
+
+/** The code and the holders of the stripe that a step would make. */
+function targetOf(map: ClusterMap, chunk: ChunkId, { places }: NextStep): Target {
+  const holders = shardHoldersOf(map, chunkPartitionOf(map, chunk)).filter((_, place) => places.includes(place));
+  const m = map.storage?.m ?? 0;
+  return { k: holders.length - m, m, holders };
 }
 
 function noAnswerError(node: NodeNumber = NO_HOLDER): QdfsError {

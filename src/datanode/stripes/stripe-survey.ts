@@ -55,6 +55,8 @@ const NOTHING_COUNTED = {
   droppingBytes: 0,
   codedBytes: 0,
   restoringBytes: 0,
+  /** Chunks whose stripes have the map's parity, but another number of data shards. */
+  widthBytes: 0,
   uncheckedBytes: 0,
   moving: 0,
   incomplete: 0,
@@ -121,7 +123,8 @@ export class StripeSurvey {
       return;
     }
     add("codedBytes", sizeBytes);
-    if (next?.step === "restore-copy") add("restoringBytes", sizeBytes);
+    if (next?.step === "recode" && recorded.stripe.m === this.conditions.map.storage?.m) add("widthBytes", sizeBytes);
+    else if (next?.step === "recode" || next?.step === "restore-copy") add("restoringBytes", sizeBytes);
     if (spare >= 0) this.#spares[spare] = this.#sum(this.#spares[spare], sign);
     else add("unreadable", 1);
     if (spare < 0 && isReadableByMap(recorded, this.conditions)) add("unanswered", 1);

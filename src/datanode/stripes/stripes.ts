@@ -211,7 +211,7 @@ export class Stripes {
     const { survey, waitsFor } = this.#keeper;
     return {
       copyBytes: survey?.copyBytes ?? 0,
-      waitingBytes: survey?.waitingBytes ?? 0,
+      waitingBytes: survey ? survey.waitingBytes + survey.widthBytes : 0,
       droppingBytes: survey?.droppingBytes ?? 0,
       codedBytes: survey?.codedBytes ?? 0,
       restoringBytes: survey?.restoringBytes ?? 0,

@@ -241,15 +241,16 @@ test("a replica that is joining the partition records no stripe", async () => {
   const writer = liar();
   const written = writer.encode();
   const vouched = { fingerprint: "0".repeat(32), sizeBytes: written.shards[0].length };
+  const { holders } = written.stripe;
   const recordWith = (...sets) => {
     const configuration = { number: 2, sets: sets.map((nodes) => ({ nodes, w: 2, r: 2 })) };
     const writers = new WriterStripes({
       runtime: cluster.runtime,
-      maps: { self: 3, map: { ...cluster.map, partitions: [configuration] } },
+      maps: { self: 3, map: { ...cluster.map, partitions: [configuration], storage: { ...cluster.map.storage, holders } } },
       store: { rowsOfChunk: () => [] },
       alarms: { requireRoom: () => {} },
       chunks: { expect: async () => {}, bad: new Set() },
-      holders: { wantedFor: () => written.stripe.holders, parityFingerprints: async () => Array(3).fill(vouched) },
+      holders: { parityFingerprints: async () => Array(3).fill(vouched) },
       parityKeys: { keyFor: async () => "" },
       stripeRecords: { attempt: (_, work) => work({}), write: async () => true },
     });

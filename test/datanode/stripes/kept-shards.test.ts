@@ -187,11 +187,15 @@ describe("a replica keeps its copy and its stripe", () => {
 });
 
 describe("when the code changes", () => {
-  test.each([1, 2])("a chunk that has taken %i steps becomes a copy again", async (steps) => {
-    const replica = (await after(steps)).at(1);
-    replica.maps.map = withStorage({ m: 2, holders: [4, 5, 6, 7] });
+  test.each([
+    ["a chunk that still has its copy drops its stripe", 1, { copy: BYTES, holders: undefined }],
+    ["a chunk without a copy gets the new stripe at once", 2, { copy: undefined, holders: [4, 5, 6, 7] }],
+  ])("%s", async (_, steps, expected) => {
+    const cluster = await after(steps);
+    const replica = cluster.at(1);
+    cluster.adopt(withStorage({ m: 2, holders: [4, 5, 6, 7] }));
     await replica.step();
-    expect([replica.files.peek(CHUNK), replica.named()]).toEqual([BYTES, undefined]);
+    expect({ copy: replica.files.peek(CHUNK), holders: replica.named() }).toEqual(expected);
   });
 
   test("the stripe stays if the copy is damaged", async () => {

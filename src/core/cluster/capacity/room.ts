@@ -132,8 +132,8 @@ export function shareBytesOf(map: ClusterMap, reports: readonly DiskReport[], nu
 }
 
 /**
- * The most that a change of the erasure code adds, for chunks of `chunkBytes` in total. Chunks of another code become copies
- * first, and new shards lie beside the copies until those are dropped.
+ * The most that a change of the erasure code adds, for chunks of `chunkBytes` in total. Shards of another code are replaced chunk
+ * by chunk (P78). The shards of a copy lie beside it until it is dropped.
  */
 export function growthByRecoding(map: ClusterMap, target: ClusterMap, chunkBytes: number): Growth {
   const [from, to] = [map.storage, target.storage];
@@ -144,7 +144,7 @@ export function growthByRecoding(map: ClusterMap, target: ClusterMap, chunkBytes
   return (report) => {
     const copyBytes = replicas(report) * partitionBytes;
     const shardBytes = to ? (places(report) * partitionBytes) / to.k : 0;
-    const keptBytes = to && shortestDropTimeMs(to) === 0 ? 0 : copyBytes;
+    const keptBytes = to && (from || shortestDropTimeMs(to) === 0) ? 0 : copyBytes;
     return keptBytes + shardBytes - (from ? (report.shardBytes ?? 0) : copyBytes);
   };
 }

@@ -27,7 +27,7 @@ export function shortestDropTimeMs(storage: Storage | null | undefined): number 
 
 /** The text that tells operators how a DataNode that is down limits erasure coding (P40, P42). */
 export const DOWN_NODE_LIMIT =
-  "while a DataNode is down, shards of deleted files stay on the disks and new files stay copies, until it returns or is replaced";
+  "while a DataNode is down, shards of deleted files stay on the disks and new files take more space, until it returns or is replaced";
 
 /** The minimum shard size. Smaller shards cost more in requests and flushes than they save in bytes. */
 const SHARD_BYTES_MIN = 64 * KIB;
@@ -55,7 +55,8 @@ export function directCodeFor(map: ClusterMap, sizeBytes: number): Code | undefi
   const code = map.storage?.directShards ? codeFor(map, sizeBytes) : undefined;
   if (code === undefined || sizeBytes >= Math.min(code.k * DIRECT_SHARD_BYTES_MIN, map.policy.chunkSizeBytes)) return code;
   // On one machine, copies and their encoding would compete for the same CPUs and disks, and take half as much time again.
-  return countHosts(map.nodes) === 1 ? code : undefined;
+  // More than three copies would cost more than the wait for all shards.
+  return countHosts(map.nodes) === 1 || map.policy.n > 3 ? code : undefined;
 }
 
 /** The disk space that one byte of a large file takes, with its copies or its parity. */
@@ -121,7 +122,9 @@ export function roomToKeepBytes(usedBytes: number): number {
 export function formatStorageWork(status: StorageStatus): string {
   const { waitingBytes, restoringBytes, uncheckedBytes = 0, moving, current, waitsFor } = status;
   const work = [
-    ...(restoringBytes > 0 ? [`${formatSize(restoringBytes)} to become copies again`] : []),
+    ...(restoringBytes > 0
+      ? [`${formatSize(restoringBytes)} to ${status.k > 0 ? "get the new code" : "become copies again"}`]
+      : []),
     ...(waitingBytes > 0 ? [`${formatSize(waitingBytes)} to be coded, or to lose their copies`] : []),
     ...(uncheckedBytes > 0 ? [`${formatSize(uncheckedBytes)} with unchecked parity`] : []),
     ...(moving > 0 ? [`shards of ${formatMany(moving, "chunk")} to be moved or rebuilt`] : []),

@@ -55,11 +55,14 @@ export function notAsWished(view: DiskView): string | undefined {
 function validateWish(view: DiskView, { files, store }: Disk, chunk: ChunkId, sizeBytes: number): string | undefined {
   const { map } = view;
   const [code, recorded] = [codeFor(map, sizeBytes), store.stripeOf(chunk)];
-  if (recorded !== undefined && !isSameCode(recorded.stripe, code)) return "a stripe of an earlier code";
+  const hasOtherCode = recorded !== undefined && !isSameCode(recorded.stripe, code);
+  if (hasOtherCode && (code === undefined || recorded.hasCopy)) return "a stripe of an earlier code";
   const wanted = shardHoldersOf(map, chunkPartitionOf(map, chunk));
   if (code === undefined || wanted.some((node) => view.diskOfNode(node) === undefined)) return undefined;
   const replicas = disksOfReplicas(view, chunk);
-  const waitsForReplica = recorded === undefined && map.storage?.directShards !== undefined && replicas.includes(undefined);
+  const mustEncode = recorded === undefined || hasOtherCode;
+  const waitsForReplica = mustEncode && map.storage?.directShards !== undefined && replicas.includes(undefined);
+  if (hasOtherCode) return waitsForReplica ? undefined : "a stripe of another code";
   if (files.peek(chunk) !== undefined) return waitsForReplica ? undefined : "a copy";
   if (recorded === undefined) return undefined; // a damaged copy; convergence.ts knows whether anybody needs it
   const { stripe } = recorded;

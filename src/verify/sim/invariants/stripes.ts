@@ -9,11 +9,13 @@
  * - P57, P58: A writer's stripe replaces neither a copy nor another stripe, and has a different holder for each shard. It counts
  *   as checked only if its parity is right. P68: The same holds for a stripe that is recorded after a check of fingerprints.
  *   Only a trusted writer that vouches for its shards spares them the scrub's check.
+ * - P78: A stripe is replaced only by one of another code that a replica has made, with all holders.
  *
  * Shards that a fault has harmed are exempt. So are disks of which a copy has served, because each knows only its own past.
  */
 import { checksumOf } from "../../../core/base/checksum.ts";
 import { type ChunkId, type NodeNumber, nodeName } from "../../../core/base/ids.ts";
+import { isSameCode } from "../../../core/cluster/capacity/storage.ts";
 import { chunkPartitionOf, configurationOf, isReplica, joinedWith, replicasOf } from "../../../core/cluster/map/map.ts";
 import type { NodeWrites, StripeRow } from "../../../core/datanode-ports.ts";
 import { encodeStripe } from "../../../core/erasure/encode-stripe.ts";
@@ -43,6 +45,7 @@ export const STRIPE_STEPS = [
   "rebuild",
   "strike",
   "take-over",
+  "recode",
   "restore-copy",
   "collect",
   "direct",
@@ -101,6 +104,12 @@ export class StripeInvariants {
       this.#count(step);
       this.#violations.check(held >= least, rule, () => `${disk.key} took the step ${step} with ${held} shards of ${chunk}`);
     };
+    if (before !== undefined && !isSameCode(before.stripe, stripe) && !before.hasCopy && !isWritersStripe(stripe)) {
+      needs(stripe.k + stripe.m, "P78", "recode");
+      this.#checkParity(disk, now);
+      this.#checkHolders(disk, now);
+      return;
+    }
     if (before !== undefined && !hasSameShards(before.stripe, stripe))
       this.#violations.found("P57", `${disk.key} replaced its stripe of ${chunk} with another one`);
     if (!hasCopy && hasUsableShards(stripe) && (before === undefined || before.stripe.unchecked)) this.#checkParity(disk, now);
