@@ -378,16 +378,30 @@ export interface NodeStore {
   continueOpening?(): boolean;
   /**
    * Announces a purge. Call the result once, when the purge has ended. `wipeStep` then overwrites what deleted rows have left in
-   * the database's files, as it does after a restart in between. A store in memory has no files.
+   * the database's files. A store in memory has no files.
    */
   wipeAfter?(): () => void;
-  /** Does a short step of that work. Call it only between commits. */
+  /** What removals of any other kind have left there. */
+  readonly remains?: Remains;
+  /** Does a short step of a wipe that has begun. Call it only between commits. */
   wipeStep?(): Promise<WipeProgress>;
   /** Work for idle moments, such as a checkpoint of a long log. */
   maintain(): void;
   /** Whether `maintain` is in the middle of checking or rebuilding a damaged database, or of adding checksums. */
   readonly hasWorkLeft?: boolean;
   close(): void;
+}
+
+/** What a store's files still hold of heads and inline bytes that were removed. */
+export interface Remains {
+  /** Whether there may be any that no running wipe covers. Asking does not touch the disk. */
+  readonly exist: boolean;
+  /** Whether there may be more, which only a search of all files would find, as after a crash. A regular stop keeps this. */
+  needsSearch: boolean;
+  /** Looks for remains in the rows of a file. Call it only between commits. */
+  search(path: Path): void;
+  /** Makes `wipeStep` overwrite those that exist now. */
+  beginWipe(options: { readonly isClosing: boolean }): void;
 }
 
 /**

@@ -221,6 +221,7 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
     try {
       await this.#parts.housekeeping.storeHeard();
       await this.#parts.replica.flush();
+      await this.#parts.garbage.wiper.finish(endMs);
     } catch (error) {
       if (codeOf(error) !== "STORAGE_FULL" && !isKnownDamage(error)) throw error; // everything that was answered is on disk
     } finally {

@@ -12,6 +12,7 @@
  *   audit/            the audit log, in a secure cluster (audit-files.ts)
  *   node.db, chunks/, quarantine/   of a DataNode (node-schema.ts, chunk-files.ts)
  *   node.db-open      exists while node.db is open. During that time node.db-wal is part of the database, with acknowledged data
+ *   *.db-wiped        how far a database was wiped at the last regular stop (pages/wipe-record.ts)
  *   map.db, catalogue.db, events.db   of a SuperNode (map-store.ts, catalogue-store.ts, event-store.ts)
  */
 

@@ -21,6 +21,7 @@ import { LifecycleCollector, type LifecycleCollectorParts } from "./expiry/lifec
 import { NoTrashCollector } from "./expiry/no-trash-collector.ts";
 import { PurgeService } from "./expiry/purge-service.ts";
 import { TombstoneCollector } from "./expiry/tombstone-collector.ts";
+import { Wiper } from "./expiry/wiper.ts";
 import { cleanupQueue } from "./scheduling.ts";
 
 export class GarbageCollector {
@@ -34,6 +35,7 @@ export class GarbageCollector {
   readonly #trashIndex: TrashIndex;
   readonly release: ChunkRelease;
   readonly purges: PurgeService;
+  readonly wiper: Wiper;
   readonly autoPurge: AutoPurge;
   readonly reclaims: ReclaimService;
 
@@ -53,7 +55,14 @@ export class GarbageCollector {
     const releases = cleanupQueue(parts.workers, "chunk-release", BATCH.itemsMax);
     this.release = new ChunkRelease(parts, this.#orphans, releases);
     const purging = { ...parts, orphans: this.#orphans, tombstones: this.#tombstones, release: this.release };
-    this.purges = new PurgeService({ ...purging, releases, catchUp: () => catchUp.all(), strays: this.strays });
+    this.wiper = new Wiper(purging, purging.workers);
+    this.purges = new PurgeService({
+      ...purging,
+      wiper: this.wiper,
+      releases,
+      catchUp: () => catchUp.all(),
+      strays: this.strays,
+    });
     this.#noTrash = new NoTrashCollector(purging, parts.workers);
     this.#lifecycle = new LifecycleCollector({ ...parts, noTrash: this.#noTrash });
     catchUp.onOtherSettings = () => this.#lifecycle.noteNewSettings();
@@ -80,7 +89,7 @@ export class GarbageCollector {
     this.strays.worker.start();
     this.#lifecycle.start();
     this.#trashIndex.worker.start();
-    this.purges.start();
+    this.wiper.worker.start();
   }
 
   /** Call this when a client sends a chunk. */

@@ -164,6 +164,11 @@ export class Replica {
     return this.#trimmer.waiting;
   }
 
+  /** Whether `flush` would delete bytes of dropped versions. */
+  get hasTrims(): boolean {
+    return this.#trimmer.hasTrims;
+  }
+
   /** The file's accepted value as of the last commit, and whether it is known to be chosen. */
   accepted(path: Path): AcceptedValue {
     return this.#executor.accepted(path);
@@ -324,6 +329,8 @@ export class Replica {
     if (writes.ceiling !== undefined && writes.ceiling > this.#counter.ceiling) this.#counter.raise(writes.ceiling);
     assert((batch.ceiling ?? 0) <= this.#counter.ceiling, "promises are answered only after their ceiling is durable (P3)");
     this.#executor.committed(batch);
+    for (const path of [...(writes.dropped ?? []), ...(writes.erased ?? []).map((erased) => erased.path)])
+      if (!writes.accepts.some((accept) => accept.path === path)) this.#trimmer.dropped(path);
     for (const run of this.#chunkWatchers) run(writes.chunks);
     for (const { entry } of batch.waiting) if (entry.kind === "write") entry.committed?.();
     const early = this.#early;

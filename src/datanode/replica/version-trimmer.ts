@@ -47,6 +47,16 @@ export class VersionTrimmer {
     return [...this.#waiting];
   }
 
+  /** Whether the next commit would delete something. */
+  get hasTrims(): boolean {
+    return this.#trimmable.size > 0;
+  }
+
+  /** Call this when all rows of a file are gone. */
+  dropped(path: Path): void {
+    this.#waiting.delete(path);
+  }
+
   /** Queues these deletions again, because their commit has failed. */
   again(trims: readonly Trim[]): void {
     for (const { path } of trims) this.#trimmable.add(path);
@@ -91,12 +101,13 @@ export class VersionTrimmer {
     }
   }
 
-  /** Remembers a file until its value is chosen. If the limit makes it forget a file, that file is trimmed at its next change. */
+  /** Remembers a file until its value is chosen. A file that the limit makes it forget is found again by a search (wiper.ts). */
   #wait(path: Path): void {
     this.#waiting.add(path);
     if (this.#waiting.size <= SUPERSEDED_MAX) return;
     const [oldest] = this.#waiting;
     if (oldest !== undefined) this.#waiting.delete(oldest);
+    if (this.#store.remains !== undefined) this.#store.remains.needsSearch = true;
   }
 }
 

@@ -282,7 +282,11 @@ test("opening a healthy directory changes nothing in it", async () => {
 test("a member that was shut down properly needs no write-ahead log", async () => {
   const path = await member();
   SqliteNodeStore.open(join(path, "node.db"), "abababababababab").close();
-  expect(readdirSync(path).filter((name) => name.startsWith("node.db"))).toEqual(["node.db"]);
+  expect(
+    readdirSync(path)
+      .filter((name) => name.startsWith("node.db"))
+      .sort(),
+  ).toEqual(["node.db", "node.db-wiped"]);
   open(path).close();
 });
 

@@ -62,7 +62,7 @@ describe.each([
     expect(readFileSync(path).includes("readable")).toBe(key === undefined);
     writeFileSync(`${path}-compact`, "half a copy");
     expectIntact(path);
-    expect(readdirSync(dirname(path))).toEqual(["node.db"]);
+    expect(readdirSync(dirname(path)).sort()).toEqual(["node.db", "node.db-wiped"]);
   });
 });
 

@@ -1,15 +1,17 @@
-/** After a purge, a DataNode's database overwrites what deleted rows have left in its files, while it stays in use. */
-import { describe, expect, mock, test } from "bun:test";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+/** A database overwrites what deleted rows have left in its files, while it stays in use. */
+import { describe, expect, mock, spyOn, test } from "bun:test";
+import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { DATABASE_OPTIONS, SqliteNodeStore } from "../../../src/adapters/storage/datanode/node-store.ts";
 import { KEY_BYTES, SealingKey } from "../../../src/adapters/storage/files/sealing-key.ts";
+import { CleanPages } from "../../../src/adapters/storage/pages/clean-pages.ts";
 import { pageDecoder, pageEncoder } from "../../../src/adapters/storage/pages/pages.ts";
 import { WipePass } from "../../../src/adapters/storage/pages/unused-bytes.ts";
 import { Database, inspectDatabase, LARGE_PAGE_BYTES } from "../../../src/adapters/storage/sqlite/sqlite.ts";
+import { QdfsError } from "../../../src/core/base/errors.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
-import { acceptOf, writes } from "../conformance/node-writes.ts";
+import { acceptOf, ballotOf, writes } from "../conformance/node-writes.ts";
 
 const temporary = temporaryDirs();
 const KEY = new SealingKey(Buffer.alloc(KEY_BYTES, 7));
@@ -69,6 +71,11 @@ async function wipe(store: SqliteNodeStore, betweenSteps?: () => Promise<void>):
   }
 }
 
+function wipeRemains(store: SqliteNodeStore, betweenSteps?: () => Promise<void>): Promise<void> {
+  store.remains.beginWipe({ isClosing: false });
+  return wipe(store, betweenSteps);
+}
+
 function expectWhole(path: string, kept: ReadonlyMap<string, Buffer>, key?: SealingKey): void {
   const store = open(path, { key });
   for (const [name, content] of kept) expect(content.equals(store.content(name, "op-1") ?? Buffer.alloc(0))).toBe(true);
@@ -98,9 +105,91 @@ describe.each([
     const copy = killed(path);
     store.close();
     expect(purgedIn(copy)).toEqual([]);
-    expect(existsSync(`${copy}-purged`)).toBe(false);
     expectWhole(copy, kept, options.key);
   });
+
+  test.each([500, 4_000, 255 * 1024])(
+    "wipes without a purge, again and again, and across restarts (up to %d bytes)",
+    async (size) => {
+      const { path, store, kept, change } = await churn(size, { ...options, count: size > 4_000 ? 8 : 200 });
+      await wipeRemains(store, () => change(2, 0.01));
+      await wipeRemains(store);
+      expect(store.remains.exist).toBe(false);
+      await change(10, 0.3);
+      store.close();
+      const restarted = open(path, { key: options.key });
+      expect([restarted.remains.exist, restarted.remains.needsSearch]).toEqual([true, true]); // `churn` has made the file by hand
+      await wipeRemains(restarted);
+      expect(marksIn(killed(path), options.key)).toEqual([...kept.keys()].sort());
+      restarted.close();
+      expectWhole(path, kept, options.key);
+    },
+  );
+});
+
+const SECRET = { content: Buffer.alloc(100_000, "</f1 end>") };
+const OTHER = { operationId: "op-1", head: Buffer.from("head"), content: Buffer.from("shard") };
+
+test.each([
+  ["a trim", { accepts: [acceptOf("/f1", 2)], trims: [{ path: "/f1", ballot: ballotOf(2), keep: ["op-2"] }] }],
+  ["an accept that replaces the row", { accepts: [acceptOf("/f1", 2, OTHER)] }],
+  ["other bytes in the same row", { contents: [{ path: "/f1", ...OTHER }] }],
+  ["a move to another node", { dropped: ["/f1"] }],
+  ["an erasure", { erased: [{ path: "/f1", ballot: ballotOf(1) }] }],
+])("%s makes a wipe due, and a new file does not", async (_, removal) => {
+  const path = join(temporary(), "node.db");
+  const store = open(path);
+  await store.commit(writes({ accepts: [acceptOf("/f1", 1, SECRET)] }));
+  expect(store.remains.exist).toBe(false);
+  await store.commit(writes(removal));
+  await wipeRemains(store);
+  expect(marksIn(killed(path))).toEqual([]);
+  store.close();
+  const restarted = open(path);
+  expect([restarted.remains.exist, restarted.remains.needsSearch]).toEqual([false, false]);
+  restarted.close();
+});
+
+test("a wipe reads the pages that have changed, also after a restart, and makes no deletion write more", async () => {
+  const path = join(temporary(), "node.db");
+  let store = open(path);
+  const names = Array.from({ length: 2_000 }, (_, at) => `/f${at}`);
+  await store.commit(
+    writes({ accepts: names.map((name) => acceptOf(name, 1, { content: Buffer.alloc(4_000, `<${name} end>`) })) }),
+  );
+  await store.commit(writes({ accepts: [acceptOf("/large", 1, { content: Buffer.alloc(100 * LARGE_PAGE_BYTES, 1) })] }));
+  using reads = spyOn(Database.prototype, "readPage");
+  const readsAfterDropping = async (name: string): Promise<number> => {
+    await store.commit(writes({ dropped: [name] }));
+    reads.mockClear();
+    await wipeRemains(store);
+    return new Set(reads.mock.calls.flat()).size;
+  };
+  expect(await readsAfterDropping("/f1")).toBeGreaterThan(500);
+  store.close();
+  store = open(path);
+  expect(await readsAfterDropping("/f2")).toBeLessThan(25);
+
+  await store.commit(writes({ dropped: ["/f3"] }));
+  store.remains.beginWipe({ isClosing: false });
+  expect(store.remains.prepare()).toBeUndefined(); // the pass has begun
+  await store.commit(writes({ dropped: ["/large"] }));
+  expect(statSync(`${path}-wal`).size / FRAME_BYTES).toBeLessThan(25);
+  store.close();
+});
+
+test("a page that cannot be read does not end the server", async () => {
+  const { store } = await churn(40_000, { count: 20 });
+  const { readPage } = Database.prototype;
+  using _ = spyOn(Database.prototype, "readPage").mockImplementation(function (number) {
+    if (number > 30) throw new QdfsError("DATA_DIR_UNUSABLE", "disk error");
+    return readPage.call(this, number);
+  });
+  store.remains.beginWipe({ isClosing: false });
+  let progress = "advanced";
+  while (progress === "advanced") progress = await store.wipeStep();
+  expect(progress).toBe("left-damage");
+  store.close();
 });
 
 test("a wipe continues after a kill, even if the purge had not ended", async () => {
@@ -110,7 +199,7 @@ test("a wipe continues after a kill, even if the purge had not ended", async () 
   const copy = killed(path);
   store.close();
   const restarted = open(copy);
-  await wipe(restarted);
+  await wipeRemains(restarted);
   expect(marksIn(killed(copy))).toEqual([...kept.keys()].sort());
   restarted.close();
 });
@@ -137,7 +226,7 @@ test("an encrypted page that a power loss tears is restored from the log", async
     copy ||= killed(path);
     write();
   };
-  await database.replacePages(new Map([[root, page]]), { isAtomic: true });
+  await database.flushing(database.replacePages(new Map([[root, page]]), { isAtomic: true }));
   database.close();
   const torn = readFileSync(copy);
   page.copy(torn, (root - 1) * LARGE_PAGE_BYTES, 0, 4096);
@@ -152,14 +241,14 @@ test("the shortest steps advance, and reach every leaf", async () => {
   const database = Database.open(path, DATABASE_OPTIONS);
   database.settleLog();
   const trees = database.prepare<[string, number]>("SELECT name, rootpage FROM sqlite_schema WHERE rootpage > 0").rows();
-  const pass = new WipePass(database, undefined);
+  const pass = new WipePass(database, undefined, new CleanPages());
   let steps = 0;
   for (let isDone = false; !isDone; steps++) {
     const step = pass.advance(
       trees.map(([name, root]) => ({ name, root })),
       0,
     );
-    await database.replacePages(step.changed, { isAtomic: false });
+    database.flushingNow(database.replacePages(step.changed, { isAtomic: false }));
     isDone = step.isDone;
   }
   database.close();

@@ -32,6 +32,7 @@ import type { ShardName } from "../../../core/wire/stripe.ts";
 import { highestSequence } from "../commit-rules.ts";
 import { SLOW_FLUSH_MS } from "../files/group-flush.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
+import { readWipeRecord, type WipeRecord } from "../pages/wipe-record.ts";
 import { type Walk, walkToKey, walkToRow } from "../sqlite/btree-walk.ts";
 import { LOW_DISK } from "../sqlite/copy-guard.ts";
 import { PagePrefetcher } from "../sqlite/page-prefetcher.ts";
@@ -43,7 +44,6 @@ import { ChunkIndex } from "./chunk-index.ts";
 import { ChunkCounter, type ChunkTotals, isFullyCounted, UNCOUNTED, withGrowth } from "./chunk-totals.ts";
 import { DatabaseCare } from "./database-care.ts";
 import type { Steps } from "./database-check.ts";
-import { DatabaseWipe } from "./database-wipe.ts";
 import { GarbageTables } from "./garbage-tables.ts";
 import { HintTable } from "./hint-table.ts";
 import { KnownDamage } from "./known-damage.ts";
@@ -52,6 +52,7 @@ import { MetaSums } from "./meta-sums.ts";
 import { NodeCommit, type NodeTables, type Totals } from "./node-commit.ts";
 import { NodeMeta } from "./node-meta.ts";
 import { NODE_MIGRATIONS, type NodeStatements, nodeStatements } from "./node-schema.ts";
+import { NodeWipe } from "./node-wipe.ts";
 import { PathIndex } from "./path-index.ts";
 import { type CachedRegister, RegisterCache } from "./register-cache.ts";
 import { StripeTables } from "./stripe-tables.ts";
@@ -144,7 +145,7 @@ export class SqliteNodeStore implements NodeStore {
   #maintainedSequence = 0;
   #hasCommitted = false;
   #isClosed = false;
-  readonly #wipe: DatabaseWipe;
+  readonly remains: NodeWipe;
 
   /**
    * Opens or creates the database of the disk `diskId`.
@@ -153,9 +154,10 @@ export class SqliteNodeStore implements NodeStore {
   static open(path: string, diskId: string, options: NodeStoreOptions = {}): SqliteNodeStore {
     const { key, nowMs } = options;
     removeUnfinishedRewrite(path);
+    const wiped = readWipeRecord(path);
     const database = Database.open(path, { ...DATABASE_OPTIONS, key, nowMs });
     try {
-      const store = database.reading(() => new SqliteNodeStore(database, diskId, options));
+      const store = database.reading(() => new SqliteNodeStore(database, diskId, wiped, options));
       database.settleLog(); // before anyone relies on what is read
       store.#care.rebuild();
       return store;
@@ -170,13 +172,13 @@ export class SqliteNodeStore implements NodeStore {
     return rewriteDatabase(path, { ...DATABASE_OPTIONS, key }, dryRun);
   }
 
-  private constructor(database: Database, diskId: string, { youngMax = YOUNG_ROWS_MAX, key, nowMs, log }: NodeStoreOptions) {
+  private constructor(database: Database, diskId: string, wiped: WipeRecord, options: NodeStoreOptions) {
+    const { youngMax = YOUNG_ROWS_MAX, key, nowMs, log } = options;
     this.#database = database;
     this.#prefetcher = new PagePrefetcher({ open: () => database.pageFile(), pageBytes: database.pageBytes, nowMs, log });
     // The prefetcher cannot parse encrypted pages, and needs system calls of Linux.
     if (key !== undefined || process.platform !== "linux") this.#prefetcher.stop();
     this.#diskId = diskId;
-    this.#wipe = new DatabaseWipe(database, key, log);
     this.#sql = nodeStatements(database);
     this.#stripes = new StripeTables(database);
     this.#chunks = new ChunkIndex(this.#sql, this.#stripes);
@@ -207,6 +209,19 @@ export class SqliteNodeStore implements NodeStore {
       sums: this.#sums,
       damage: this.#damage,
     };
+    this.remains = new NodeWipe(
+      {
+        database,
+        tables: this.#tables,
+        key,
+        log,
+        sequence: () => this.sequence,
+        tryWrite: (write) => this.#tryWrite(write),
+        surplusBytes: () => (this.needsRewrite() ? 0 : this.reusableBytes() - SLACK_BYTES),
+        shrinkStep: () => this.#shrinkStep(),
+      },
+      wiped,
+    );
     const oldest = Math.min(0, this.#damage.attempt("records", () => this.#sql.firstSequence.row()?.[0]) ?? 0);
     this.#totals = {
       sequence,
@@ -377,7 +392,7 @@ export class SqliteNodeStore implements NodeStore {
       this.#index.transaction(() => {
         if (saving) this.#sql.putMeta.run("chosen", this.#marks.text());
         commit.write();
-        if (this.#wipe.isPurging && this.#damage.isEmpty) this.#index.deleteTrimmed(); // a crash would bring them back
+        if (this.remains.isPurging && this.#damage.isEmpty) this.#index.deleteTrimmed(); // a crash would bring them back
       }, logBytes);
     } catch (error) {
       if (codeOf(error) !== "STORAGE_FULL") throw error;
@@ -424,6 +439,7 @@ export class SqliteNodeStore implements NodeStore {
     for (const { before } of commit.accepted) if (before !== undefined) this.#damage.clearRow(before);
     this.#recounted &&= withGrowth(this.#recounted, commit.growth);
     this.#meta.keep(writes);
+    this.remains.noteTrims(writes.trims);
     this.#hasCommitted = true;
   }
 
@@ -468,10 +484,9 @@ export class SqliteNodeStore implements NodeStore {
   }
 
   /** Frees the space of all trimmed rows, if the disk has room to log the deletion. */
-  #deleteTrimmed(usesReserve = false): void {
+  #deleteTrimmed(): void {
     if (!this.#index.hasTrimmed) return;
-    const write = (): void => this.#index.transaction(() => this.#index.deleteTrimmed(), CHECKPOINT_BYTES_MAX);
-    this.#tryWrite(usesReserve ? () => this.#database.withReserve(write) : write);
+    this.#tryWrite(() => this.#index.transaction(() => this.#index.deleteTrimmed(), CHECKPOINT_BYTES_MAX));
   }
 
   damage(): readonly Damage[] {
@@ -731,30 +746,25 @@ export class SqliteNodeStore implements NodeStore {
     } finally {
       this.#database.close();
     }
+    this.remains.saveRecord();
   }
 
   wipeAfter(): () => void {
-    return this.#wipe.announce();
+    return this.remains.announce();
   }
 
   async wipeStep(): Promise<WipeProgress> {
     assert(this.#committing === undefined, "the database is only wiped between commits");
-    if (this.#wipe.state === "done") return "done";
+    if (this.remains.isIdle) return "done";
     if (this.#checkpointing !== undefined) return await this.#checkpointing.then(() => "advanced");
-    // A salvage may need the old copies of damaged rows.
-    if (!this.#damage.isEmpty || this.#database.copyGuard.postpones()) return "waiting";
-    if (this.#wipe.state === "due") {
-      this.#deleteTrimmed(true);
-      if (this.#index.hasTrimmed) return "waiting";
-      // The pages that are returned to the disk need not be overwritten.
-      if (!this.needsRewrite() && this.reusableBytes() > SLACK_BYTES && this.#shrinkStep()) return "advanced";
-      this.#wipe.begin();
-    }
+    if (this.remains.isBlocked) return "waiting";
+    const prepared = this.remains.prepare();
+    if (prepared !== undefined) return prepared;
     let progress: WipeProgress = "advanced";
-    this.#checkpointing = this.#wipe
-      .step(this.sequence)
+    this.#checkpointing = this.remains
+      .step()
       .catch((error: unknown): WipeProgress => {
-        if (codeOf(error) !== "STORAGE_FULL" && !this.#isClosed) throw error;
+        if (!this.#isClosed) throw error;
         return "waiting";
       })
       .then((made) => {

@@ -312,7 +312,17 @@ export class PathIndex {
 
   /** Deletes trimmed rows, the oldest first. */
   deleteTrimmed(most = this.#trimmed.now.size): void {
-    for (const sequence of Float64Array.from(this.#trimmed.now.keys()).sort().subarray(0, most)) this.#deleteTrimmedRow(sequence);
+    this.deleteTrimmedRows(this.trimmedSequences().slice(0, most));
+  }
+
+  /** The rows that are trimmed but still on disk, the oldest first. */
+  trimmedSequences(): number[] {
+    return Array.from(Float64Array.from(this.#trimmed.now.keys()).sort());
+  }
+
+  /** Deletes those of these rows that are still trimmed. */
+  deleteTrimmedRows(sequences: readonly number[]): void {
+    for (const sequence of sequences) if (this.isTrimmed(sequence)) this.#deleteTrimmedRow(sequence);
   }
 
   /** Does one step of a fold, if one is due. @throws QdfsError STORAGE_FULL; the next call then repeats the step */

@@ -55,7 +55,7 @@ const CLEAR_FILES: readonly string[] = [
   RESERVE_FILE,
   "last-seen.json",
 ];
-const DATABASE_SUFFIX = /(-compact)?(-wal|-shm|-journal)?$|-(open|purged|replaced\.txt|missing-log\.txt)$/;
+const DATABASE_SUFFIX = /(-compact)?(-wal|-shm|-journal)?$|-(open|purged|wiped|replaced\.txt|missing-log\.txt)$/;
 /** A folder with more files is named instead of them. */
 const NAMED_FILES_MAX = 20;
 

@@ -2,13 +2,14 @@
  * Finds what deleted and moved rows have left in a database file (www.sqlite.org/fileformat2.html): free pages, the gaps in the
  * pages of b-trees, and the ends of overflow pages. One pass takes many short steps, between which the database changes.
  *
- * During a pass, SQLite must zero what it frees (`secure_delete`), so that nothing is left behind the pass. That setting alone
- * is not enough, because it misses the old places of rows that SQLite has moved. The trees are walked in the order of their
- * keys, because SQLite renumbers pages.
+ * SQLite's own `secure_delete` is not enough, because it misses the old places of rows that SQLite has moved. The trees are walked
+ * in the order of their keys, because SQLite renumbers pages. A leaf that has not changed since an earlier pass is not read.
  */
+import { isOperatingFailure } from "../../../core/base/errors.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { CIPHER_RESERVED_BYTES } from "../sqlite/driver.ts";
 import { type Cell, INDEX_INTERIOR, parsePage, type TreePage } from "./cells.ts";
+import type { CleanPages } from "./clean-pages.ts";
 import { pageDecoder, pageEncoder } from "./pages.ts";
 
 /** Offsets in the first page. */
@@ -46,10 +47,18 @@ interface Branch {
   readonly upper: number;
 }
 
+export interface Advance {
+  /** The new content of the pages, as it must be stored. */
+  readonly changed: ReadonlyMap<number, Buffer>;
+  /** The leaves that are clean once those pages are stored. */
+  readonly leaves: readonly number[];
+  readonly isDone: boolean;
+}
+
 /** The pages of one step. */
 class Step {
-  /** The new content of the pages, as it must be stored. */
   readonly changed: Map<number, Buffer> = new Map();
+  readonly leaves: number[] = [];
   readonly usableBytes: number;
   readonly header: Buffer;
   readonly #stored: StoredPages;
@@ -91,8 +100,9 @@ class Step {
 }
 
 export class WipePass {
-  /** True if pages were left alone, because they contradict each other. */
+  /** True if pages were left alone, because they are unreadable or contradict each other. */
   hasMetDamage = false;
+  readonly #clean: CleanPages;
   readonly #stored: StoredPages;
   readonly #key: SealingKey | undefined;
   /** The free pages up to this number are wiped. They come first, because new rows may inherit their bytes. */
@@ -100,18 +110,31 @@ export class WipePass {
   readonly #wipedTrees = new Set<string>();
   #walk: { readonly name: string; readonly lastRowId: number; through: number } | undefined;
 
-  constructor(stored: StoredPages, key: SealingKey | undefined) {
-    this.#stored = stored;
+  constructor(stored: StoredPages, key: SealingKey | undefined, clean: CleanPages) {
+    this.#stored = { pageBytes: stored.pageBytes, readPage: (number) => this.#readOrZeros(stored, number) };
     this.#key = key;
+    this.#clean = clean;
+  }
+
+  /** A bad sector must not end the server, least of all in a page that nothing else reads. Zeros are never overwritten. */
+  #readOrZeros(stored: StoredPages, number: number): Buffer {
+    try {
+      return stored.readPage(number);
+    } catch (error) {
+      if (!isOperatingFailure(error)) throw error;
+      this.hasMetDamage = true;
+      return Buffer.alloc(stored.pageBytes);
+    }
   }
 
   /** Works for about `forMs`. The caller must store the changed pages before the database changes again. */
-  advance(trees: readonly Tree[], forMs: number): { readonly changed: ReadonlyMap<number, Buffer>; readonly isDone: boolean } {
+  advance(trees: readonly Tree[], forMs: number): Advance {
     const step = new Step(this.#stored, this.#key);
     const endMs = performance.now() + forMs;
     const isOver = (): boolean => performance.now() >= endMs;
     const isDone = this.#wipeFreePages(step, forMs) && trees.every((tree) => this.#wipeTree(step, tree, isOver));
-    return { changed: step.changed, isDone };
+    // After damage, no leaf is trusted, so that the next pass reports it again.
+    return { changed: step.changed, leaves: this.hasMetDamage ? [] : step.leaves, isDone };
   }
 
   /** Like the other methods, this returns false if its time has run out. */
@@ -139,7 +162,7 @@ export class WipePass {
     const visit = (branch: Branch): boolean => {
       // The last leaf of the previous step is visited again, because rows may have moved into it.
       if (branch.upper < from || branch.lower > walk.lastRowId) return true;
-      const page = this.#wipeTreePage(step, branch);
+      const page = this.#clean.has(branch.number) ? undefined : this.#wipeTreePage(step, branch);
       if (page?.rightChild !== undefined) return branchesOf(page, branch).every(visit);
       walk.through = branch.upper;
       return branch.upper === from || !isOver();
@@ -171,6 +194,7 @@ export class WipePass {
       gaps.push([block + LINK_BYTES, end]);
     }
     step.zero(number, bytes, gaps);
+    if (page.rightChild === undefined) step.leaves.push(number);
     return page;
   }
 

@@ -82,6 +82,15 @@ export interface Statement<Row extends readonly unknown[]> {
   iterate(...parameters: SqlValue[]): IteratorObject<Row>;
 }
 
+/** Work that yields each file which must be flushed before it goes on. `flushing` and `flushingNow` run it. */
+export type Flushing<Result = void> = Generator<number, Result, void>;
+
+/** A set of page numbers. */
+export interface PageSet {
+  delete(number: number): void;
+  clear(): void;
+}
+
 export interface DatabaseOptions {
   /** FULL: a commit is on stable storage when it returns. NORMAL: a power loss may undo the newest commits. */
   readonly synchronous: "FULL" | "NORMAL";
@@ -179,6 +188,8 @@ export class Database {
   /** How long `sync` and `syncNow` took, in ms. */
   readonly flushTimes = new Histogram();
   readonly flushLatency = new DiskLatency();
+  /** Each checkpoint deletes the pages that it writes from this set. */
+  unwrittenPages: PageSet | undefined;
   readonly #directory: string;
   readonly #driver: Connection;
   readonly #pageCounts: Partial<Record<"page_count" | "freelist_count", { get(): unknown }>> = {};
@@ -265,10 +276,44 @@ export class Database {
       open: (suffix, flags) => this.copyGuard.openOwn(suffix, flags),
       inspect: (path, thorough) => inspectDatabase(path, thorough, key),
       loggedBytes: () => {
-        const [{ log }] = this.#driver.pragma("wal_checkpoint(NOOP)") as [{ log: number }];
-        return log > 0 ? LOG_HEADER_BYTES + log * (FRAME_HEADER_BYTES + this.pageBytes) : 0;
+        const frames = this.#countFrames();
+        return frames > 0 ? this.#frameOffset(frames) : 0;
       },
     };
+  }
+
+  #countFrames(): number {
+    const [{ log }] = this.#driver.pragma("wal_checkpoint(NOOP)") as [{ log: number }];
+    return log;
+  }
+
+  #frameOffset(index: number): number {
+    return LOG_HEADER_BYTES + index * (FRAME_HEADER_BYTES + this.pageBytes);
+  }
+
+  /** Each frame of the log begins with the number of its page, also in an encrypted database. */
+  #noteLoggedPages(): void {
+    const pages = this.unwrittenPages;
+    if (pages === undefined) return;
+    const number = Buffer.alloc(4);
+    try {
+      for (let index = this.#countFrames() - 1; index >= 0; index -= 1) {
+        if (readSync(this.#openLog(), number, 0, number.length, this.#frameOffset(index)) < number.length) pages.clear();
+        pages.delete(number.readUInt32BE());
+      }
+    } catch (error) {
+      if (systemCode(error) === "" && !isOperatingFailure(error)) throw error;
+      pages.clear();
+    }
+  }
+
+  /** Calls `note` whenever a statement deletes or changes a row of the table, even if that is rolled back later. */
+  watchRemovals(table: string, note: () => void): void {
+    this.#driver.function(`note_${table}`, () => void note());
+    for (const change of ["delete", "update"])
+      this.prepare(
+        `CREATE TEMP TRIGGER ${change}_${table} AFTER ${change} ON main.${table} BEGIN SELECT note_${table}(); END`,
+      ).run();
   }
 
   /** @throws QdfsError DATA_DIR_UNUSABLE if the tables do not match the format */
@@ -362,6 +407,7 @@ export class Database {
   /** Copies the whole log into the database. */
   #copyLog(mode: "PASSIVE" | "TRUNCATE"): void {
     this.#guard?.aroundCheckpoint();
+    this.#noteLoggedPages();
     this.copyGuard.during(() => {
       const [result] = this.#driver.pragma(`wal_checkpoint(${mode})`) as Record<"busy" | "log" | "checkpointed", number>[];
       assert(result?.busy === 0 && result.log === result.checkpointed, "no other connection uses the database");
@@ -611,14 +657,44 @@ export class Database {
     await this.withReserve(() => this.checkpoint());
   }
 
+  /** Like `applyLog`, but blocks until the disk has flushed. */
+  applyLogNow(): void {
+    if (this.#loggedAtMs !== undefined || !this.#endsWithStamp) this.withReserve(() => this.#checkpointNow("PASSIVE"));
+  }
+
+  /** Runs the work, with its flushes on another thread. No transaction may run until the promise has resolved. */
+  async flushing<Result>(work: Flushing<Result>): Promise<Result> {
+    let next = work.next();
+    while (!next.done)
+      next = await this.#flush(next.value).then(
+        () => work.next(),
+        (error: unknown) => work.throw(error),
+      );
+    return next.value;
+  }
+
+  /** Like `flushing`, but blocks until the work is done. */
+  flushingNow<Result>(work: Flushing<Result>): Result {
+    let next = work.next();
+    while (!next.done) {
+      try {
+        flushFileNow(next.value, "data");
+      } catch (error) {
+        work.throw(new QdfsError("DATA_DIR_UNUSABLE", `disk error in the database: ${this.path} (${messageOf(error)})`));
+      }
+      next = work.next();
+    }
+    return next.value;
+  }
+
   /** Truncates the log, which keeps its old pages after a checkpoint. Call it after `applyLog`. */
-  async emptyLog(): Promise<void> {
+  *emptyLog(): Flushing {
     this.#requireApplied();
     if (logFileBytes(this.path) === 0) return;
     this.#guard?.aroundCheckpoint();
     this.reading(() => this.#driver.pragma("wal_checkpoint(TRUNCATE)"));
     this.#guard?.log.noteWrite();
-    await this.#flush(this.#openLog());
+    yield this.#openLog();
   }
 
   #requireApplied(): void {
@@ -639,17 +715,17 @@ export class Database {
 
   /**
    * Stores pages that differ from the present ones only in bytes that SQLite does not use. Call it after `applyLog`, and run no
-   * transaction until the promise has resolved. With `isAtomic`, which encrypted pages need, they are first written as a log of
+   * transaction until the work has ended. With `isAtomic`, which encrypted pages need, they are first written as a log of
    * their own, from which SQLite would restore a torn page at the next start.
    * @throws QdfsError STORAGE_FULL, DATA_DIR_UNUSABLE
    */
-  async replacePages(pages: ReadonlyMap<number, Buffer>, { isAtomic }: { readonly isAtomic: boolean }): Promise<void> {
+  *replacePages(pages: ReadonlyMap<number, Buffer>, { isAtomic }: { readonly isAtomic: boolean }): Flushing {
     if (pages.size === 0) return;
     if (isAtomic) {
-      await this.emptyLog();
+      yield* this.emptyLog();
       this.#requireApplied();
       this.withReserve(() => this.#write("-wal", logWith(pages, this.pageBytes, this.#countPages("page_count")), 0));
-      await this.#flush(this.#openLog());
+      yield this.#openLog();
     }
     this.#requireApplied();
     this.#guard?.aroundCheckpoint();
@@ -661,13 +737,13 @@ export class Database {
       if (isAtomic) this.copyGuard.during(write);
       else write();
       this.#driver.pragma("shrink_memory"); // SQLite would write its cached copies back
-      await this.#flush(this.#openFile());
+      yield this.#openFile();
       this.#unflushed = false;
     } catch (error) {
       if (isAtomic && this.#driver.open) this.#guard?.abandon(messageOf(error)); // the next transaction would overwrite the log
       throw error;
     }
-    if (isAtomic) await this.emptyLog();
+    if (isAtomic) yield* this.emptyLog();
   }
 
   #write(suffix: "" | "-wal", bytes: Buffer, offset: number): void {
@@ -744,6 +820,7 @@ export class Database {
     } catch (error) {
       if (!isOperatingFailure(error)) throw error; // a database on a failing disk must be closed, too
     }
+    if (this.#driver.open) this.#noteLoggedPages();
     this.copyGuard.close();
     this.#mark?.close();
     this.#mark = undefined;

@@ -39,6 +39,8 @@ import {
 import { DirectoryChanges } from "../directory-times.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { groupEntry, namePage } from "../name-page.ts";
+import { DatabaseWipe } from "../pages/database-wipe.ts";
+import { readWipeRecord } from "../pages/wipe-record.ts";
 import { checkIntegrity, type OnDamage, openReplaceable } from "../sqlite/replaceable.ts";
 import { Database, damaged, SMALL_PAGE_BYTES } from "../sqlite/sqlite.ts";
 import { TableSums } from "../sqlite/table-sums.ts";
@@ -79,6 +81,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
   readonly #wholeSince: Map<string, number>;
   readonly allHeard = new Map<string, HeardCommits>();
   readonly #sums: TableSums;
+  readonly #wipe: DatabaseWipe;
   #check: CatalogueCheck | undefined;
   /** True if opening has checked the whole catalogue, and has found no rows that still need checksums. */
   readonly wasChecked: boolean;
@@ -101,6 +104,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
   }
 
   private constructor(path: string, key: SealingKey | undefined) {
+    const wiped = readWipeRecord(path);
     this.#database = Database.open(path, {
       synchronous: "NORMAL",
       pageBytes: SMALL_PAGE_BYTES,
@@ -110,6 +114,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
     try {
       // Without this, SQLite takes the zeroed part of a page for rows.
       this.#database.prepare("PRAGMA cell_size_check = ON").run();
+      this.#wipe = new DatabaseWipe(this.#database, key, wiped);
       this.#sums = new TableSums(this.#database);
       for (const table of ["cursors", "heard", "log", "whole_since"]) this.#sums.verify(table);
       this.#sql = this.#database.reading(() => catalogueStatements(this.#database));
@@ -299,6 +304,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
     this.#database.transaction(() => {
       for (const statement of this.#sql.clear) statement.run();
     }, 0);
+    this.#wipe.hasRemains = true;
     this.#ids.clear();
     this.#totals.clear();
     this.#deleted.clear();
@@ -313,8 +319,28 @@ export class SqliteCatalogueStore implements CatalogueStore {
     this.#database.maintain();
   }
 
+  /** Whether the files may still show the names, authors or checksums of entries that were replaced or erased. */
+  get hasRemains(): boolean {
+    return this.#wipe.hasRemains || this.#wipe.hasBegun;
+  }
+
+  /** Overwrites some of them, and returns whether the pass goes on. It waits for a full disk, and for a copy unless `isClosing`. */
+  wipeStep({ isClosing }: { readonly isClosing: boolean }): boolean {
+    const wipe = this.#wipe;
+    if (!this.hasRemains || (!isClosing && this.#database.copyGuard.postpones())) return false;
+    if (!wipe.hasBegun) wipe.begin({ isFinal: false });
+    try {
+      wipe.stepNow({ sole_operations: this.#log.sequence }); // the regular check finds damage, and replaces the file
+    } catch (error) {
+      if (codeOf(error) !== "STORAGE_FULL") throw error;
+      return false;
+    }
+    return wipe.hasBegun || (isClosing && wipe.hasRemains);
+  }
+
   close(): void {
     this.#database.close();
+    this.#wipe.saveRecord({ needsSearch: false });
   }
 
   #forgetPages(): void {
@@ -357,7 +383,9 @@ export class SqliteCatalogueStore implements CatalogueStore {
     return isMarker(path) ? undefined : this.#entry(path);
   }
 
+  /** Each row that comes or goes passes through here. */
   #count(counts: Counts, file: CatalogueFile, sign: 1 | -1): void {
+    if (sign < 0) this.#wipe.hasRemains = true;
     counts.add(file, sign);
     this.#deleted.add(file, sign);
     this.#check?.add(file, sign);

@@ -1,5 +1,5 @@
 /** The catalogue of a running SuperNode, with regular checks. After damage, it answers nothing until `clear` replaces it. */
-import { messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { ignoreFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import type { Clock } from "../../../core/ports.ts";
 import type {
@@ -24,6 +24,12 @@ import { SqliteCatalogueStore } from "./catalogue-store.ts";
 const FIRST_CHECK_MS = 5 * 60_000;
 export const CHECK_PAUSE_MS = 7 * 24 * 3_600_000;
 
+/** How long the remains of entries wait for their wipe, which then takes at most this share of the time. */
+const WIPE_WAIT_MS = 20_000;
+const WIPE_SHARE = 0.02;
+/** How long a regular stop goes on wiping. */
+const WIPE_AT_STOP_MS = 2_000;
+
 export class ReplaceableCatalogue implements CatalogueStore {
   damage: string | undefined;
   wasReplaced = false;
@@ -32,6 +38,8 @@ export class ReplaceableCatalogue implements CatalogueStore {
   readonly #clock: Pick<Clock, "monotonicMs">;
   #store: SqliteCatalogueStore;
   #checkDueMs: number;
+  /** When the next step of a wipe is due. Undefined if there is nothing to wipe. */
+  #wipeDueMs: number | undefined;
 
   /** `onDamage` reports damage that is found while the catalogue is opened. @throws QdfsError as SqliteCatalogueStore.open */
   constructor(path: string, key: SealingKey | undefined, clock: Pick<Clock, "monotonicMs">, onDamage?: OnDamage) {
@@ -72,6 +80,7 @@ export class ReplaceableCatalogue implements CatalogueStore {
       throw error;
     }
     this.#store = store;
+    this.#wipeDueMs = undefined;
     this.damage = undefined;
     this.wasReplaced = true;
     this.#checkDueMs = this.#clock.monotonicMs() + CHECK_PAUSE_MS;
@@ -82,11 +91,23 @@ export class ReplaceableCatalogue implements CatalogueStore {
       const nowMs = this.#clock.monotonicMs();
       if (nowMs >= this.#checkDueMs && store.checkStep()) this.#checkDueMs = nowMs + CHECK_PAUSE_MS;
       store.maintain();
+      this.#wipeIfDue(store);
     });
   }
 
+  #wipeIfDue(store: SqliteCatalogueStore): void {
+    if (!store.hasRemains) return;
+    const startMs = this.#clock.monotonicMs();
+    this.#wipeDueMs ??= startMs + WIPE_WAIT_MS;
+    if (startMs < this.#wipeDueMs) return;
+    const goesOn = store.wipeStep({ isClosing: false });
+    const restedMs = startMs + (this.#clock.monotonicMs() - startMs) / WIPE_SHARE;
+    this.#wipeDueMs = store.hasRemains ? restedMs + (goesOn ? 0 : WIPE_WAIT_MS) : undefined;
+  }
+
   get hasWorkLeft(): boolean {
-    return this.damage === undefined && this.#clock.monotonicMs() >= this.#checkDueMs;
+    const dueMs = Math.min(this.#checkDueMs, this.#wipeDueMs ?? Number.POSITIVE_INFINITY);
+    return this.damage === undefined && this.#clock.monotonicMs() >= dueMs;
   }
 
   apply(writes: CatalogueWrites): void {
@@ -150,6 +171,12 @@ export class ReplaceableCatalogue implements CatalogueStore {
   }
 
   close(): void {
+    const endMs = this.#clock.monotonicMs() + WIPE_AT_STOP_MS;
+    try {
+      while (this.#clock.monotonicMs() < endMs && this.#use((store) => store.wipeStep({ isClosing: true })));
+    } catch (error) {
+      ignoreFailure(error); // the next start continues
+    }
     this.#store.close();
   }
 }

@@ -10,7 +10,7 @@ import type { Stripes } from "../../stripes/stripes.ts";
 import type { StrayCollector } from "../chunks/stray-collector.ts";
 import type { CleanupQueue } from "../scheduling.ts";
 import { Purge, type PurgeParts } from "./purge.ts";
-import { type Wipe, Wiper } from "./wiper.ts";
+import type { Wipe, Wiper } from "./wiper.ts";
 
 /** A request is answered with the progress after this long, well within CONTROL_CALL_MS. */
 const ANSWER_MS = 1_000;
@@ -20,6 +20,7 @@ const PURGES_MAX = 16;
 
 export interface PurgeServiceParts extends PurgeParts {
   readonly workers: Workers;
+  readonly wiper: Wiper;
   readonly strays: StrayCollector;
   readonly stripes: Stripes;
   /** The queue in which the chunks of dropped versions are collected. */
@@ -49,17 +50,10 @@ export class PurgeService {
   readonly #parts: PurgeServiceParts;
   readonly #jobs = new Map<string, Job>();
   readonly #worker: Worker;
-  readonly #wiper: Wiper;
 
   constructor(parts: PurgeServiceParts) {
     this.#parts = parts;
     this.#worker = parts.workers.add({ name: "purge", unit: "steps" });
-    this.#wiper = new Wiper(parts, parts.workers);
-  }
-
-  /** Resumes a wipe that a restart has interrupted. */
-  start(): void {
-    this.#wiper.worker.wake();
   }
 
   /**
@@ -127,7 +121,7 @@ export class PurgeService {
   #start(job: Job, request: PurgeRequest): void {
     job.step = request.step;
     if (job.wipe === undefined && request.step !== PurgeStep.BEGIN && !request.dryRun) {
-      job.wipe = this.#wiper.announce(request.prefix);
+      job.wipe = this.#parts.wiper.announce(request.prefix);
       this.#wipeIfAbandoned(job);
     }
     job.running = this.#run(job, request)
