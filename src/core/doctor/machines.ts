@@ -6,7 +6,7 @@ import { distinctSets } from "../cluster/map/replica-sets.ts";
 import { SALVAGE_RUNBOOK } from "../cluster/map/salvage.ts";
 import { deadOf, largestWriteQuorum, losesWrites, placeable } from "../cluster/map/standing.ts";
 import { hasSeveral } from "../cluster/map/supernodes.ts";
-import { accountLabel, labelIn, machineOf, machinesIn, nodesOn } from "../cluster/membership/machines.ts";
+import { accountLabel, labelIn, machineOf, machinesIn, nodesOn, truncatedLabel } from "../cluster/membership/machines.ts";
 import {
   lostDiskChoice,
   lostMachineChoice,
@@ -89,7 +89,7 @@ export function withoutSpareHints(observations: Observations): readonly string[]
 /** Reports the accounts of machines whose servers were removed one by one. */
 export function machineFindings({ map, accounts = [], wallMs }: Observations): readonly DoctorFinding[] {
   if (!isListed(map)) return [];
-  const present = new Set(machinesIn(map).map(accountLabel));
+  const present = new Set(machinesIn(map).flatMap((machine) => [accountLabel(machine), truncatedLabel(machine)]));
   const settled = accounts.filter(({ madeAtMs }) => wallMs - madeAtMs > JOINING_MS);
   return [...Map.groupBy(settled, labelIn)].flatMap(([label, own]) => {
     if (label === undefined || present.has(label)) return [];

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { formatSecretsLeft, keepsAccountsOf, revokeMachine } from "../../../src/cli/machines/departure.ts";
 import { withStorage } from "../../../src/core/cluster/capacity/storage-plan.ts";
-import { accountsOf } from "../../../src/core/cluster/membership/machines.ts";
+import { accountLabel, accountsOf, sharesLabel } from "../../../src/core/cluster/membership/machines.ts";
 import { planRetirement } from "../../../src/core/cluster/membership/retirement.ts";
 import { Standing } from "../../../src/core/wire/generated/messages.ts";
 import { hasTakenOver, refuseIfLeft } from "../../../src/host/supervisor/machines/leaving-plan.ts";
@@ -73,6 +73,18 @@ test("accounts with similar names, or with a name that two machines share, are n
   const map = mapOf(["b", `${long}1`, `${long}2`], { accounts: names.map((name) => ({ name, role: "admin" })) });
   expect(accountsOf(map, "b").map(({ name }) => name)).toEqual(names.slice(0, 2));
   expect(accountsOf(map, `${long}1`)).toEqual([]);
+});
+
+test("machines whose long names begin alike have accounts of their own, also if one has not started since the upgrade", () => {
+  const [first, second] = ["1", "2"].map((end) => "x".repeat(40) + end);
+  const nameOf = (label: string) => `machine-${label}-0a1b2c`;
+  for (const ofFirst of [accountLabel(first), "x".repeat(40)]) {
+    const accounts = [ofFirst, accountLabel(second)].map((label) => ({ name: nameOf(label), role: "admin" }));
+    const map = mapOf([first, second], { accounts });
+    expect(accountsOf(map, first).map(({ name }) => name)).toEqual([nameOf(ofFirst)]);
+    expect(accountsOf(map, second).map(({ name }) => name)).toEqual([nameOf(accountLabel(second))]);
+    expect([first, second].filter((machine) => sharesLabel(map, machine))).toEqual([]);
+  }
 });
 
 test.each([

@@ -1,4 +1,5 @@
 /** The machines of `qdfs server`, as the cluster map shows them: their servers and their accounts. Pure. */
+import { createHash } from "node:crypto";
 import { type Account, type ClusterMap, type Node, Standing } from "../../wire/generated/messages.ts";
 import { hostOf } from "../map/hosts.ts";
 import { NO_ADDRESS } from "../map/map.ts";
@@ -7,6 +8,8 @@ import { superNodesOf } from "../map/supernodes.ts";
 import { lastAddressOf } from "./replacement.ts";
 
 const ACCOUNT_NAME = /^(?:machine|gateway)-(.*)-[\da-f]{6}$|^join-(.*)-[\da-f]{6}-\d+$/;
+const LABEL_CHARS_MAX = 40;
+const DIGEST_CHARS = 8;
 
 export function machineOf(node: Node): string {
   return hostOf(lastAddressOf(node));
@@ -31,9 +34,16 @@ export function isRemovedDisk({ nodes, gone = [] }: ClusterMap, diskId: string):
   return [...gone, ...nodes.filter((node) => standingOf(node) === Standing.DEAD)].some((one) => one.diskId === diskId);
 }
 
-/** The form of a machine's name in the names of its accounts. */
+/** The form of a machine's name in the names of its accounts. A long name ends with a digest, which tells it from similar ones. */
 export function accountLabel(machine: string): string {
-  return machine.replaceAll(/[^\w.-]/g, "-").slice(0, 40);
+  if (machine.length <= LABEL_CHARS_MAX) return truncatedLabel(machine);
+  const digest = createHash("sha256").update(machine).digest("hex").slice(0, DIGEST_CHARS);
+  return `${truncatedLabel(machine).slice(0, -DIGEST_CHARS - 1)}-${digest}`;
+}
+
+/** The label in accounts from before store level 8. A machine renames those when it starts, so only a stopped one keeps them. */
+export function truncatedLabel(machine: string): string {
+  return machine.replaceAll(/[^\w.-]/g, "-").slice(0, LABEL_CHARS_MAX);
 }
 
 /** The label of the machine that has created this account. Undefined for other accounts. */
@@ -42,12 +52,26 @@ export function labelIn({ name, role }: Pick<Account, "name" | "role">): string 
   return own ?? ofJoin;
 }
 
-/** Whether a long name has the same label as that of another machine, so that their accounts cannot be told apart. */
+/** Whether another machine may own the accounts with this label. */
+function isSharedLabel(map: ClusterMap, machine: string, label: string): boolean {
+  return machinesIn(map).some(
+    (other) =>
+      other !== machine && (accountLabel(other) === label || (truncatedLabel(other) === label && !hasPresentLabel(map, other))),
+  );
+}
+
+function hasPresentLabel({ accounts = [] }: ClusterMap, machine: string): boolean {
+  const label = accountLabel(machine);
+  return accounts.some((account) => account.role === "admin" && labelIn(account) === label);
+}
+
+/** Whether the machine may have accounts that cannot be told from those of another machine. */
 export function sharesLabel(map: ClusterMap, machine: string): boolean {
-  return machinesIn(map).some((other) => other !== machine && accountLabel(other) === accountLabel(machine));
+  return isSharedLabel(map, machine, hasPresentLabel(map, machine) ? accountLabel(machine) : truncatedLabel(machine));
 }
 
 /** The accounts that certainly belong to a machine of this name. */
 export function accountsOf(map: ClusterMap, machine: string): readonly Account[] {
-  return sharesLabel(map, machine) ? [] : (map.accounts ?? []).filter((account) => labelIn(account) === accountLabel(machine));
+  const labels = [accountLabel(machine), truncatedLabel(machine)].filter((label) => !isSharedLabel(map, machine, label));
+  return (map.accounts ?? []).filter((account) => labels.includes(labelIn(account) ?? ""));
 }

@@ -229,7 +229,8 @@ export class ClusterTasks {
     const { state } = this.#member;
     const { name, renames = {} } = state.record;
     const token = parseToken(state.record.token);
-    for (const [from, to] of Object.entries(renames)) if (to === name) await renameAccounts(client, map, token, from, to);
+    const formerNames = Object.keys(renames).filter((from) => renames[from] === name);
+    for (const from of [...formerNames, name]) await renameAccounts(client, map, token, from, name);
     const isAmbiguous = this.#options.list.some(
       (other) => other.name !== name && accountLabel(other.name) === accountLabel(name),
     );

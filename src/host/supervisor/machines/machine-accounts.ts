@@ -8,7 +8,7 @@ import type { Client } from "../../../client/client.ts";
 import { keyFromSeed, keyIdOf, publicPartOf, SEED_BYTES } from "../../../core/access/keys.ts";
 import { formatToken, type Token, tokenIn } from "../../../core/access/token.ts";
 import { assert } from "../../../core/base/errors.ts";
-import { accountLabel, accountsOf, labelIn } from "../../../core/cluster/membership/machines.ts";
+import { accountLabel, accountsOf, labelIn, truncatedLabel } from "../../../core/cluster/membership/machines.ts";
 import type { Account, ClusterMap } from "../../../core/wire/generated/messages.ts";
 import { LOCAL_MACHINE } from "./machine-list.ts";
 
@@ -40,7 +40,7 @@ export async function addMachineAccounts(
  * because running mounts use it.
  */
 export async function replaceMachineAccounts(client: Client, admin: Token, machine: string, former?: Token): Promise<string> {
-  const labels = [machine, LOCAL_MACHINE].map(accountLabel);
+  const labels = [accountLabel(machine), truncatedLabel(machine), accountLabel(LOCAL_MACHINE)];
   const earlier = (await client.accounts()).filter((account) => labels.includes(labelIn(account) ?? ""));
   const isValid = former !== undefined && earlier.some((account) => isAccountOf(account, former));
   const seed = isValid ? former.seed : randomBytes(SEED_BYTES);
@@ -56,18 +56,23 @@ export function isAccountOf({ key }: Account, { seed }: Token): boolean {
 
 /** The accounts that earlier machines of this name have made. */
 export function predecessorAccounts(map: ClusterMap, own: Token, machine: string): readonly Account[] {
-  const ownPart = nameOf("-", machine, own);
-  return accountsOf(map, machine).filter(({ name }) => !name.includes(ownPart));
+  const ownParts = [machine, truncatedLabel(machine)].map((label) => nameOf("-", label, own));
+  return accountsOf(map, machine).filter(({ name }) => !ownParts.some((part) => name.includes(part)));
 }
 
-/** Gives the accounts of a renamed machine its new name, by which `qdfs retire` finds them. Their keys stay the same. */
+/**
+ * Gives a machine's accounts its present label, by which `qdfs retire` finds them. `from` is its former name, or the same as `to`
+ * for accounts that have a truncated label. Their keys stay the same.
+ */
 export async function renameAccounts(client: Client, map: ClusterMap, own: Token, from: string, to: string): Promise<void> {
   for (const prefix of ["gateway-", "machine-"]) {
-    const [former, name] = [nameOf(prefix, from, own), nameOf(prefix, to, own)];
-    const account = map.accounts?.find((one) => one.name === former);
-    if (account === undefined || former === name) continue;
-    await client.addAccount({ ...account, name });
-    await client.removeAccount(former);
+    const name = nameOf(prefix, to, own);
+    const former = [from, truncatedLabel(from)].map((label) => nameOf(prefix, label, own));
+    for (const account of map.accounts ?? []) {
+      if (account.name === name || !former.includes(account.name)) continue;
+      await client.addAccount({ ...account, name });
+      await client.removeAccount(account.name);
+    }
   }
 }
 
