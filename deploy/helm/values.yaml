@@ -17,8 +17,9 @@ buckets: []
 provision:
   # The tables of the file, as in { users: { gallery: { secret-key-file: /provision/gallery, write: [photos] } } }.
   tables: {}
-  # Withdraws the rights and rules that you remove from the tables. It deletes no data.
-  prune: false
+  # The users, keys, grants and public access that you remove from the tables end, and no data is deleted. With true, the lifecycle,
+  # CORS and notification rules that you remove end, too. With false, everything stays.
+  prune: null
   # A Secret of yours with the secret keys that the tables name. It is mounted at /provision.
   existingSecret: ""
 

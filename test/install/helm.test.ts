@@ -195,6 +195,7 @@ describe.if(LONG)("the Helm chart", () => {
         JSON.parse((await render(values)).find((one) => one?.kind === "ConfigMap").data["provision.json"]);
       const [table, buckets] = ["provision.tables.buckets.logs.trash=false", { logs: { trash: false } }];
       expect(await fileOf(table)).toEqual({ buckets });
+      expect(await fileOf(`${table},provision.prune=false`)).toEqual({ prune: false, buckets });
       expect(await fileOf(`${table},provision.prune=true`)).toEqual({ prune: true, buckets });
       expect(await fileOf("provision.tables=null,provision.prune=true")).toEqual({ prune: true });
       await expect(fileOf("provision.prune=no")).rejects.toThrow("boolean");

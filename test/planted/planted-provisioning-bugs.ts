@@ -2,6 +2,20 @@
 import { disabledGuards, type UnitTestBug } from "./planted-bug.ts";
 
 export const PROVISIONING_BUGS: readonly UnitTestBug[] = [
+  ...disabledGuards("src/host/provisioning/succession.ts", "test/cli/provisioning/prune.test.ts", [
+    ["deleted lines keep their access by default", "declaration.withdrawsAccess ?", "false ?", "deleted lines end access"],
+    ["a file ends access that another file states", " && !isOfOthers(field)", "", "it alone has given"],
+    ["an empty file ends access without --yes", "if (shared === 0) return", "if (false) return", "an empty or unrelated file"],
+    [
+      "a failed run forgets the access that it had to end",
+      "remaining === undefined ? [...names, ...withdrawn] : names",
+      "names",
+      "after a failed one ends",
+    ],
+  ]),
+  ...disabledGuards("src/host/provisioning/root-accounts.ts", "test/host/provisioning/root-accounts.test.ts", [
+    ["a replaced root key keeps its service accounts", "{ isEnabled: false }", "{}", "another access key"],
+  ]),
   ...disabledGuards("src/cli/provisioning/source.ts", "test/cli/provisioning/declaration.test.ts", [
     [
       "an error quotes a provisioning text that was given as a name",

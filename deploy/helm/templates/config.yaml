@@ -30,8 +30,9 @@ data:
   oidc.toml: {{ toToml $providers | toJson }}
   {{- end }}
   {{- $declared := deepCopy ((.Values.provision).tables | default dict) }}
-  {{- if (.Values.provision).prune }}
-  {{- $_ := set $declared "prune" true }}
+  {{- $prune := (.Values.provision).prune }}
+  {{- if and (kindIs "bool" $prune) (or $prune $declared) }}
+  {{- $_ := set $declared "prune" $prune }}
   {{- end }}
   {{- with $declared }}
   provision.json: {{ toPrettyJson . | toJson }}

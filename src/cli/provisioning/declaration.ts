@@ -67,7 +67,7 @@ export function parseDeclaration(source: Source, surroundings: Surroundings): De
   };
   const root = new Fields(source.root, new Place(source), "a provisioning file");
   const tables = Object.entries(NOUNS).map(([kind]) => [kind, root.get(kind, table) ?? {}] as const);
-  const prunes = root.get("prune", toggle) ?? false;
+  const prune = root.get("prune", toggle);
   root.requireNoOthers();
   const entries = tables.flatMap(([kind, all]) =>
     Object.entries(all).map(([name, given]): Entry => {
@@ -90,7 +90,8 @@ export function parseDeclaration(source: Source, surroundings: Surroundings): De
     source,
     entries,
     written: entries,
-    prunes,
+    prunes: prune === true,
+    withdrawsAccess: prune !== false,
     publicByFlag,
     bucketsOfFlags: surroundings.buckets?.map(({ name }) => name) ?? [],
     awaitsBuckets: surroundings.hasMirror ?? false,

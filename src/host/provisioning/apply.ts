@@ -46,7 +46,7 @@ export interface ApplyOptions {
   /** The name of a server that starts. It applies only the declarations that have changed. Undefined: all are applied. */
   readonly server?: string | undefined;
   readonly dryRun?: boolean | undefined;
-  /** Allows changes that permanently delete data, and a main file that shares no entry with the last one. */
+  /** Allows changes that permanently delete data, and withdrawals by a file that may be unrelated to the last one. */
   readonly yes?: boolean | undefined;
   /** Gets the plan's effect on access. That happens before the first change, because the run may not reach its end. */
   readonly reportAccess?: ((access: AccessReport) => void) | undefined;

@@ -4,9 +4,11 @@ import { type Entry, fieldsOf, indexOf, isDefault } from "./entries.ts";
 import { type FieldName, formatKey } from "./outline.ts";
 
 const GRANTS = ["read", "write", "policies"];
+/** The settings of a bucket that give nobody access. Only the main file withdraws them. */
+const RULES = ["lifecycle", "cors", "notifications"];
 /** The rights and rules of each kind of entry. Pruning ends only these. */
 const RIGHTS: Readonly<Record<string, readonly string[]>> = {
-  buckets: ["public", "policy", "lifecycle", "cors", "notifications"],
+  buckets: ["public", "public-acls", "policy", ...RULES],
   users: ["absent", ...GRANTS],
   groups: ["members", ...GRANTS],
   "service-accounts": ["absent"],
@@ -31,6 +33,10 @@ const DESCRIPTIVE = ["secret-key", "from-minio", "user", "name", "description"];
 
 export function isRight({ kind, field }: FieldName): boolean {
   return RIGHTS[kind]?.includes(field) ?? false;
+}
+
+export function givesAccess(name: FieldName): boolean {
+  return isRight(name) && !RULES.includes(name.field);
 }
 
 /** `right`: a right or a rule is in force. `dormant`: a disabled user has the right. `setting`: any other effect. */

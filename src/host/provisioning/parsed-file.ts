@@ -25,8 +25,10 @@ export interface Declaration {
   readonly entries: readonly Entry[];
   /** The entries as the file has them, even if a run holds some values back. They identify the file's version. */
   readonly written: readonly Entry[];
-  /** Whether this is the store's main file, which withdraws what it has stopped declaring. */
+  /** Whether this is the store's main file, which withdraws all rights and rules that it has stopped declaring. */
   readonly prunes: boolean;
+  /** Whether the file ends the access that its previous version gave, and that it no longer states. */
+  readonly withdrawsAccess: boolean;
   /** The buckets that the server's --bucket flags declare public. */
   readonly publicByFlag: ReadonlySet<string>;
   /** Whether grants may name buckets that do not exist, because the server's mirror creates them later. */

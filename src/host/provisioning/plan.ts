@@ -102,12 +102,15 @@ export async function planChanges(target: Administrator, run: Run): Promise<Plan
     // This write fails if another run has taken over during the wait for the users' caches.
     if (ofUsers.length > 0) await progress.save();
     const writing = { ...scope, users: current, author, slowestMs: (await client.clocks()).slowestMs };
-    await forEachConcurrently(ofBuckets, BUCKETS_IN_FLIGHT, async (entry) => {
-      progress.requireLease();
-      await storeBucket(writing, entry, progress);
-    });
-    await progress.save();
-    await untilUncached(client, runtime.timers, SETTINGS_KNOWN_MS);
+    try {
+      await forEachConcurrently(ofBuckets, BUCKETS_IN_FLIGHT, async (entry) => {
+        progress.requireLease();
+        await storeBucket(writing, entry, progress);
+      });
+      await progress.save();
+    } finally {
+      await untilUncached(client, runtime.timers, SETTINGS_KNOWN_MS);
+    }
   };
   const needsAuthor = ofBuckets.some(({ values }) => values.policy !== undefined);
   const differences = [...ofUsers, ...ofBuckets].map((entry) => ({ entry, before: store.find(entry.kind, entry.name) }));

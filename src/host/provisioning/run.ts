@@ -70,12 +70,13 @@ export function resetWarnings(
   return [`${declaration.source.name} undoes what has been changed in the store for ${someFields(reset)}. ${advice}`];
 }
 
-/** The refusal of a main file that may be meant for another store. */
+/** The refusal of a file that may be meant for another store, or may have lost its content. */
 export function unrelatedFile({ unrelated, declaration }: Run): Error | undefined {
   if (unrelated === undefined) return undefined;
-  const entries = someFields(namesIn(unrelated).filter(({ field }) => field === "absent"));
-  const why = `this file shares no entry with the last one that had prune, and would prune ${entries}`;
-  return new Place(declaration.source).at("prune").mistake(`${why}, so it needs \`qdfs provision FILE --yes\``, "WRONG_STATE");
+  const entries = namesIn(outlineOf(unrelated.fields.map((field) => ({ ...field, field: "absent" }))));
+  const why = `this file ${unrelated.why}, and would prune ${someFields(entries)}`;
+  const advice = "so it needs `qdfs provision FILE --yes`. To keep what it leaves out, write `prune = false` at its top";
+  return new Place(declaration.source).at("prune").mistake(`${why}, ${advice}`, "WRONG_STATE");
 }
 
 /** Stored before the first change, so that the next file can drop what an interrupted run has created. */

@@ -28,8 +28,7 @@ export function statedFields(record: ProvisionRecord, entries: readonly Entry[],
       const own = claim(field, value);
       const name = { kind: entry.kind, name: entry.name, field };
       const standing = isAllNew ? "new" : standingOf(record, own, server);
-      const isPruned =
-        record.main !== undefined && standing !== "latest" && standingOf(record, prunedClaim(record, name)) === "latest";
+      const isPruned = standing !== "latest" && standingOf(record, prunedClaim(record, name)) === "latest";
       return { ...own, entry, name, standing, isPruned };
     });
   });

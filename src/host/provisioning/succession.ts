@@ -11,6 +11,7 @@ import {
   placeOf,
   standingOf,
 } from "../../frontends/buckets/provision-record.ts";
+import { givesAccess } from "./dropped.ts";
 import { defaultOf, isSameValue } from "./entries.ts";
 import { among, type FieldName, namesIn, namesOf, outlineOf } from "./outline.ts";
 import { type Declaration, TEXT_VARIABLE } from "./parsed-file.ts";
@@ -29,8 +30,8 @@ export interface Succession {
   readonly origin: string | undefined;
   /** Whether a newer version has been applied. Such a file neither drops nor adopts anything. */
   readonly isOlder: boolean;
-  /** The main file that this one would replace, if the two share no entry. */
-  readonly unrelated: Outline | undefined;
+  /** Set if the file would withdraw something, but may not be a version of the one that gave it. `why` is a clause. */
+  readonly unrelated: { readonly why: string; readonly fields: readonly FieldName[] } | undefined;
   readonly predecessor: KnownFile | undefined;
   /** The dropped fields that are to be pruned. */
   readonly withdrawn: readonly FieldName[];
@@ -57,18 +58,49 @@ export function successionOf(
 
   const main = prunes ? record.main : undefined;
   // A mere restart must not take away what somebody has added to a kept field since.
-  const withdrawn = namesIn(main?.adopted, isEdited ? main?.kept : []).filter(isDropped);
-  const isWithdrawn = among(withdrawn);
+  const pruned = namesIn(main?.adopted, isEdited ? main?.kept : []).filter(isDropped);
+  const isPruned = among(pruned);
   const predecessor = predecessorIn(record.files ?? [], declaration, isRelated);
+  const given = declaration.withdrawsAccess ? accessGivenBy(record, predecessor) : [];
+  const ended = given.filter((field) => isDropped(field) && !isPruned(field));
+  const withdrawn = [...pruned, ...ended];
+  const isWithdrawn = among(withdrawn);
+  const isOtherMain = main && pruned.length > 0 && main.adopted.length > 0 && !isRelated(main.adopted);
+  const doubt = predecessor && ended.length > 0 ? doubtAbout(predecessor, declaration) : undefined;
+  const why = isOtherMain ? "shares no entry with the last one that had prune" : doubt;
   const unlisted = predecessorIn(unlistedFiles(record), declaration, isRelated);
   const earlier = namesIn(predecessor?.dropped, predecessor?.stated, unlisted?.stated, main?.kept);
   return {
     ...age,
-    unrelated: main && withdrawn.length > 0 && main.adopted.length > 0 && !isRelated(main.adopted) ? main.adopted : undefined,
+    unrelated: why === undefined ? undefined : { why, fields: withdrawn },
     predecessor,
     withdrawn,
     abandoned: earlier.filter((field) => isDropped(field) && !isWithdrawn(field)),
   };
+}
+
+/**
+ * The fields with which this file alone has given access. What it has dropped earlier is not among them, so neither an upgrade
+ * nor a restore ends anything. Without a recorded version, an edit could not be told from an older file.
+ */
+function accessGivenBy(record: ProvisionRecord, file: KnownFile | undefined): readonly FieldName[] {
+  if (file?.version === undefined) return [];
+  const isOfOthers = among(namesIn(...(record.files ?? []).flatMap((other) => (other === file ? [] : [other.stated]))));
+  // A file may only add rights to a user whom somebody else has created.
+  const hasGivenSecret = ({ kind, name }: FieldName): boolean =>
+    claimOf(record, kind, name, "secret-key", "").field in record.fields;
+  return namesIn(file.stated).filter(
+    (field) => givesAccess(field) && !isOfOthers(field) && (field.field !== "absent" || hasGivenSecret(field)),
+  );
+}
+
+/** Why the file may be another one than its predecessor, as a clause. Two teams may have files of one name that share a bucket. */
+function doubtAbout({ path, stated }: KnownFile, { source, entries }: Declaration): string | undefined {
+  const wasStated = among(namesIn(stated));
+  const shared = entries.filter(({ kind, name }) => wasStated({ kind, name, field: "absent" })).length;
+  if (shared === 0) return "shares no entry with its last version";
+  const isSamePlace = source.path === path || source.name === TEXT_VARIABLE;
+  return isSamePlace || shared === Math.min(entries.length, stated.length) ? undefined : `both adds and drops entries of ${path}`;
 }
 
 /**
@@ -138,8 +170,9 @@ function ageOf(
   const looksOlder = placeOf(record, own, server) === "unknown" && has("replaced") && !has("new");
   const isOlder = standings.at(-1) === "new" ? looksOlder : standings.includes("replaced");
   const isEdited = standings.includes("new");
-  // A file without `prune` may date from before the pruning, unless its server has had the present main file.
-  const declaresAgain = !isOlder && (prunes || (isEdited && placeOf(record, main, server) === "latest"));
+  // Another file than the main one may date from before the pruning, unless its server has had the present main file.
+  const knowsMain = (placeOf(record, main, server) ?? "latest") === "latest";
+  const declaresAgain = !isOlder && (prunes || (isEdited && knowsMain));
   const stated = withDue(fields, ({ isPruned }) => isPruned && declaresAgain);
   return { stated, origin, versions, isOlder, isEdited };
 }
@@ -199,7 +232,8 @@ export function filesAfter(
   const found = { path: declaration.source.path ?? declaration.source.name, origin, version };
   const own = {
     ...(predecessor && predecessor.version === version ? predecessor : { ...predecessor, ...found }),
-    stated: outlineOf(names),
+    // The run after an interrupted one must find the same fields to withdraw.
+    stated: outlineOf(remaining === undefined ? [...names, ...withdrawn] : names),
     dropped,
   };
   const known = (record.files ?? []).map((file) => (file === predecessor ? own : { ...file, dropped: unstated(file.dropped) }));

@@ -83,7 +83,7 @@ test("a file sets up a secure store, a second run writes nothing, and the export
   expect(await copy.apply(EVERYTHING)).toBe("");
 });
 
-test("what is left out stays, a stated list replaces the stored one, and absent removes", async () => {
+test("with prune = false, what is left out stays, a stated list replaces the stored one, and absent removes", async () => {
   await using store = await startProvisioned();
   await store.buckets.create("old", "test");
   await store.apply(`
@@ -102,7 +102,11 @@ test("what is left out stays, a stated list replaces the stored one, and absent 
     user = "bert"
     secret-key-env = "KEY_SECRET"`);
   const before = (await readUsers(store.client, runtime)).users.get("anna");
-  expect(await store.apply(`[buckets.abc]\nversions = "on"\n${anna('write = ["old/x"]')}[groups.team]\nmembers = ["bert"]`)).toBe(
+  expect(
+    await store.apply(
+      `prune = false\n[buckets.abc]\nversions = "on"\n${anna('write = ["old/x"]')}[groups.team]\nmembers = ["bert"]`,
+    ),
+  ).toBe(
     'change user anna\n  write: ["abc"] -> ["old/x/"]\nchange group team\n  members: ["anna"] -> ["bert"]\nchange bucket abc\n  versions: off -> on',
   );
   const { tables } = await store.exported();

@@ -1,4 +1,4 @@
-/** What becomes of the lines that a provisioning file drops, with and without `prune`. */
+/** What becomes of the lines that a provisioning file drops, with each value of `prune`, and without it. */
 import { expect, spyOn, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
@@ -144,9 +144,10 @@ test("pruning leaves every restriction, and names it with a line that removes it
   expect(Object.keys(accounts.key)).toEqual(["user", "secret-key-env"]);
 });
 
-test("a file prunes only what it has stated with prune", async () => {
+test("a file prunes nothing that it has dropped with prune = false, or that others have given", async () => {
   await using store = await startStore();
   await store.run(main({ prune: false, users: anna({ ...WRITES, ...READS }) }));
+  await store.run(main({ prune: false, users: anna(READS) }));
   const root = { "s3-root": { policies: ["readwrite"] } };
   const adopting = main({ users: { ...anna({ ...READS, policies: [] }), bert: { absent: true }, ...root } });
   expect((await store.run(adopting)).named).toEqual(["users.anna.write"]);
@@ -193,8 +194,8 @@ test("a machine with an older file neither prunes nor brings back what was prune
   const [withoutPrune, pruned] = [{ ...large, prune: false }, { enabled: false }];
   const steps = [
     ["c", withoutPrune, READS],
-    ["a", small, READS],
-    ["b", small, READS],
+    ["a", small, pruned],
+    ["b", small, pruned],
     ["a", large, READS],
     ["b", small, READS],
     ["new", small, READS],
@@ -235,12 +236,12 @@ test("the run after a failed one prunes the rest, and also what the failed one h
   expect((await store.tables()).buckets.abc.public).toBeUndefined();
 });
 
-test("without prune, the command, a start and the doctor name what was dropped, until it ends or is stated again", async () => {
+test("with prune = false, the command, a start and the doctor name what was dropped, until it ends or is stated again", async () => {
   await using store = await startStore();
   await store.run({ buckets: { abc: { ...RULES, quota: "1GiB" } }, users: { ...anna(WRITES), ...bert() } });
   // This is the record of release 0.6.0.
   await provisionRegister(store.client).update((record) => ({ ...record, files: undefined }));
-  const next = { buckets: { abc: {} }, users: anna() };
+  const next = { prune: false, buckets: { abc: {} }, users: anna() };
   const rules = Object.keys(RULES)
     .map((field) => `buckets.abc.${field}`)
     .sort();
@@ -333,4 +334,62 @@ test("pruning keeps a policy that is missing or unreadable, and says that CORS f
   const { said } = await store.run(main({ users: anna(READS) }));
   expect(await store.status(ANNA, "GET", "/abc")).toBe(403);
   expect(said).toContain("the bucket abc accepts the origins of --cors-origin");
+});
+
+test.each([undefined, ""])("by default, deleted lines end access and no rule, until they return (server: %p)", async (server) => {
+  await using store = await startStore();
+  const abc = { public: "read", "public-acls": "honor", lifecycle: RULES.lifecycle, quota: "1GiB" };
+  const full = { buckets: { abc }, users: { ...anna(WRITES), ...bert(READS) }, "service-accounts": key() };
+  await store.run(full, { server });
+  await store.client.put("/abc/a", Buffer.from("a"));
+  const statuses = () => Promise.all([undefined, ANNA, BERT, KEY].map((who) => store.status(who, "GET", "/abc/a")));
+  const small = { buckets: { abc: {} }, users: anna() };
+  expect((await store.run(small, { server })).named).toEqual(["buckets.abc.lifecycle"]);
+  expect(await statuses()).toEqual([403, 403, 403, 403]);
+  expect(await store.user("bert")).toEqual({ enabled: false });
+  expect(Object.keys((await store.tables()).buckets.abc).sort()).toEqual(["lifecycle", "quota"]);
+  await store.run(full, { server: "a machine with the older file" });
+  expect(await statuses()).toEqual([403, 403, 403, 403]);
+  await store.run(full, { server });
+  expect(await statuses()).toEqual([200, 200, 200, 200]);
+});
+
+test("by default, a file ends only the access that it alone has given, and has not dropped before", async () => {
+  await using store = await startStore();
+  const buckets = { abc: {} };
+  await store.users.change(addUser("carl", BERT.secretKey));
+  await store.run({ buckets, users: { ...anna(READS), ...bert(READS), carl: READS } });
+  await store.run({ users: bert(READS) }, { path: "other.json" });
+  // This leaves the same record as a release that has withdrawn nothing by default.
+  await store.run({ prune: false, buckets, users: { ...bert(READS), carl: READS } });
+  await store.run({ buckets });
+  expect(await Promise.all(["anna", "bert", "carl"].map(store.user))).toEqual([READS, READS, {}]);
+});
+
+test("by default, an empty or unrelated file, and another team's file of the same name, need --yes", async () => {
+  await using store = await startStore();
+  await store.run({ buckets: { abc: {} }, users: anna(READS) });
+  for (const content of [{}, { users: bert() }]) await expect(store.run(content)).rejects.toThrow("shares no entry");
+  const ofTeam = { buckets: { abc: {} }, users: bert(READS) };
+  await expect(store.run(ofTeam, { path: "team/store.json" })).rejects.toThrow("both adds and drops entries");
+  expect(await store.user("anna")).toEqual(READS);
+  await store.run(ofTeam);
+  expect(await store.user("anna")).toEqual({ enabled: false });
+  await store.run({}, { yes: true });
+  expect(await store.user("bert")).toEqual({ enabled: false });
+});
+
+test("by default, the start after a failed one ends the rest of the deleted access", async () => {
+  await using store = await startStore();
+  await store.run({ buckets: { abc: { public: "read" } } }, { server: "" });
+  {
+    const { client } = store.target;
+    const put = client.put.bind(client);
+    using _ = spyOn(client, "put").mockImplementation((name, ...rest) =>
+      name === "bucket /abc" ? Promise.reject(new QdfsError("QUORUM_UNAVAILABLE", "planted")) : put(name, ...rest),
+    );
+    await expect(store.run({ buckets: { abc: {} } }, { server: "" })).rejects.toThrow("planted");
+  }
+  await store.run({ buckets: { abc: {} } }, { server: "" });
+  expect((await store.tables()).buckets.abc.public).toBeUndefined();
 });

@@ -19,15 +19,17 @@ export class ProvisionCommand extends ClientCommand {
   static override usage = Command.Usage({
     details: `
       Applies a file that declares buckets, users, groups, policies and service accounts, in TOML or JSON. Afterwards, every stated
-      field has its stated value. What the file leaves out stays as it is, but with \`prune = true\` at its top, the rights and
-      rules that it has dropped end. A mistake is reported with its line before anything changes.
+      field has its stated value. The users, keys, grants and public access that you have deleted from the file end, unless it
+      has \`prune = false\` at its top. With \`prune = true\`, deleted rules end, too. Everything else that the file leaves out stays
+      as it is. A mistake is reported with its line before anything changes.
 
       FILE may be - for standard input. Without FILE and without --bucket or --root-key, the command reads the file that
       QDFS_PROVISION names, or the text in QDFS_PROVISION_TEXT. See docs/guides/provisioning.md.
 
       With --bucket and --root-key, it creates missing buckets and sets the root key, for a cluster whose servers are started
       separately. \`qdfs up\` and \`qdfs server\` do this by themselves at every start. The root key may use all buckets, store bucket
-      policies and manage users. A new root key revokes the previous one, and takes over its bucket policies.
+      policies and manage users. A new root key revokes the previous one, and takes over its bucket policies. If its access key differs, the
+      service accounts of the previous one are disabled.
 
       A script that runs at every start adds --source, and lists all its buckets, even if there are none. Then only an edit of
       that list makes an existing bucket public.
