@@ -5,6 +5,15 @@ const guardsIn: typeof disabledGuards = (file, test, guards) =>
   disabledGuards(`src/frontends/iam/${file}.ts`, `test/frontends/${test}.test.ts`, guards);
 
 export const ACCESS_GUARD_BUGS: readonly UnitTestBug[] = [
+  ...disabledGuards("src/frontends/iam/policy/decide.ts", "test/frontends/s3/authorization/ending-access.test.ts", [
+    ["an untrusted forwarding header gives access", "if (values.length > 1 && (key", "if (false && (key", "a forwarding header"],
+  ]),
+  ...disabledGuards("src/frontends/s3/gateway/acl.ts", "test/frontends/s3/authorization/ending-access.test.ts", [
+    ["a writer is told that a public object is private", " && !hasPublicAcl", "", "a writer may set private"],
+  ]),
+  ...disabledGuards("src/frontends/iam/grants/ending.ts", "test/frontends/s3/authorization/ending-access.test.ts", [
+    ["the creation of a bucket ends the grants that await it", " && isDue(policy)", "", "a grant that a deleted bucket"],
+  ]),
   ...guardsIn("authorize", "console/users", [
     ["a replaced object is served on the old decision", "!== version.operation.random", "=== null", "its own tags"],
   ]),

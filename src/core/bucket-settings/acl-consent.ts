@@ -25,6 +25,14 @@ export function publicAclsOption(settings: AclSettings): "honor" | "ignore" {
   return storesPublicAcls(settings, false) && !settings.publicAccessBlock?.ignorePublicAcls ? "honor" : "ignore";
 }
 
+/**
+ * The public access block that clients are shown. Until its block is lifted, a bucket ignores public ACLs without storing one.
+ * It reports one anyway, because tools such as Ansible delete only a block that they see.
+ */
+export function shownBlock({ aclConsent, publicAccessBlock }: AclSettings): PublicAccessBlock | undefined {
+  return publicAccessBlock ?? (aclConsent?.byBlock ? undefined : { ...NO_BLOCK, ignorePublicAcls: true });
+}
+
 /** Whether the public access block is the one that `--public-acls ignore` has stored. */
 export function ignoresAclsByOption({ aclConsent, publicAccessBlock }: AclSettings): boolean {
   return publicAccessBlock?.ignorePublicAcls === true && !aclConsent?.byBlock;

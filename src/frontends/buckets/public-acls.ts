@@ -1,10 +1,10 @@
-/** Reports what ACLs make public. S3 tools such as `mc anonymous` see only policies, and call such a bucket private. */
+/** Reports what ACLs make public. S3 tools such as `mc anonymous get` see only policies, and call such a bucket private. */
 
 import type { Client } from "../../client/client.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { asQdfsError } from "../../core/bucket-settings/bucket-error.ts";
-import { aclsInForce } from "../../core/bucket-settings/settings.ts";
+import { aclsInForce, type BucketSettings } from "../../core/bucket-settings/settings.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { type Bucket, type BucketLister, Buckets } from "./buckets.ts";
 
@@ -16,7 +16,7 @@ export interface PublicAcls {
 }
 
 /** What ACLs let everybody do in the bucket, as a verb phrase. Undefined: nothing. */
-export function openedByAcls(bucket: Bucket): string | undefined {
+export function openedByAcls(bucket: BucketSettings): string | undefined {
   const { isListed, byObjects } = aclsInForce(bucket) ?? {};
   const opened = [isListed && "list all objects", byObjects && "read any object whose ACL is public-read"];
   return opened.filter(Boolean).join(" and ") || undefined;

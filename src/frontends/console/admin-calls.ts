@@ -60,7 +60,13 @@ export const ADMIN_CALLS: readonly (readonly [name: string, call: Call])[] = [
   ["GET upload-space", operatorCall((request) => uploadSpace(request, path(request.query)))],
   ["POST free-space", operatorCall((request) => freeSpace(request, bucket(request.query)))],
   ["GET bucket", bucketCall("ListBucket", oneBucket)],
-  ["POST create-bucket", bucketCall("CreateBucket", createBucket)],
+  [
+    "POST create-bucket",
+    auditingCall(
+      (request) => request.permit(onBucket("CreateBucket", bucket(request.query))),
+      (own, permitted) => createBucket(permitted, bucket(permitted.query), own),
+    ),
+  ],
   ["POST change-bucket", perKeyCall((request) => changeBucket(request, bucket(request.query)))],
   [
     "POST remove-bucket",

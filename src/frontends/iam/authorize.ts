@@ -38,6 +38,7 @@ export class Authorizer extends Decider {
   #isLeftToDataNodes = false;
   #isPlainDeletion = false;
   #hasWaivedAcl = false;
+  #mustKeepAcl = false;
 
   constructor(owners: Owners, circumstances: ConditionContext) {
     super(owners, circumstances);
@@ -57,6 +58,10 @@ export class Authorizer extends Decider {
     if (first?.versionId === NULL && (await this.#countsAsPlainDeletion(first))) {
       this.#isPlainDeletion = true;
       needs = needs.with(0, { action: "DeleteObject", bucket: first.bucket, key: first.key });
+    }
+    if (first !== undefined && (await this.#countsAsWrite(first))) {
+      this.#mustKeepAcl = true;
+      needs = needs.with(0, { action: "PutObject", bucket: first.bucket, key: first.key });
     }
     const acl = needs.find(({ action }, index) => index > 0 && action === "PutObjectAcl");
     if (acl !== undefined && (await this.#isDiscarded(acl))) needs = needs.filter((need) => need !== acl);
@@ -94,10 +99,26 @@ export class Authorizer extends Decider {
    * enough for a caller that lacks DeleteObjectVersion, unless a statement denies that action.
    */
   async #countsAsPlainDeletion(need: RequiredPermission): Promise<boolean> {
-    const { operation, signer } = this.conditionContext;
-    if (operation.action !== "DeleteObject" || (await this.allows(need))) return false;
+    if (this.conditionContext.operation.action !== "DeleteObject" || !(await this.#lacksWithoutDeny(need))) return false;
+    return (await this.#owners.gateway.buckets.versioned(need.bucket)).length === 0;
+  }
+
+  /** True if `permit` has let a mere writer set an object's ACL. The request must not change that ACL. */
+  get mustKeepAcl(): boolean {
+    return this.#mustKeepAcl;
+  }
+
+  /** Many applications set `private` after each upload. PutObject is enough for that, unless a statement denies setting ACLs. */
+  async #countsAsWrite(need: RequiredPermission): Promise<boolean> {
+    if (this.conditionContext.operation.action !== "PutObjectAcl" || !(await this.#lacksWithoutDeny(need))) return false;
+    return await this.allows({ action: "PutObject", bucket: need.bucket, key: need.key });
+  }
+
+  /** Whether nothing allows the permission, and no statement denies it. */
+  async #lacksWithoutDeny(need: RequiredPermission): Promise<boolean> {
+    if (await this.allows(need)) return false;
+    const { signer } = this.conditionContext;
     const denies = (await this.policyOf(need.bucket))?.denies ?? [];
-    if ((await this.#owners.gateway.buckets.versioned(need.bucket)).length > 0) return false;
     // `allows` has loaded the version if a policy needs its tags.
     const question = this.questionFor(need, this.authorizedVersions?.get(authorizedVersionKey(need)));
     if (signer?.caller.kind === "user" && isDenied(signer.caller.policies, question)) return false;

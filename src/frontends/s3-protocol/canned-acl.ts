@@ -42,15 +42,22 @@ function unsupportedGrants(what: string, grants: readonly string[]): S3Error {
   return isPublic ? new UnsupportedPublicAcl(what) : refused(what, ONLY_THESE);
 }
 
-/** Amazon's libraries read the type from the attribute, and minio-java also requires it as an element. */
+/**
+ * Amazon's libraries read the type from the attribute, and minio-java also requires it as an element. That element comes first,
+ * because s3cmd takes the last one, other than DisplayName, for the identity.
+ */
 function grantee(Type: string, identity: XmlElements): XmlElements {
-  return { [`Grantee xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:type="${Type}"`]: { ...identity, Type } };
+  return { [`Grantee xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:type="${Type}"`]: { Type, ...identity } };
 }
 
 export function aclXml(isPublic: boolean): string {
   const everybody = isPublic ? { ...grantee("Group", { URI: ALL_USERS }), Permission: "READ" } : undefined;
   const Grant = [{ ...grantee("CanonicalUser", OWNER), Permission: "FULL_CONTROL" }, everybody];
   return xml("AccessControlPolicy", { Owner: OWNER, AccessControlList: { Grant } });
+}
+
+export function isOwnerOnly(acl: string | undefined): boolean {
+  return OWNER_ONLY.includes(acl || "private");
 }
 
 export function isPublicObject(settings: BucketSettings, { headers }: Pick<FileVersion, "headers">): boolean {
@@ -101,7 +108,7 @@ export function withAclOfGrants(request: S3Request): S3Request {
  * @throws S3Error InvalidArgument, NotImplemented; AccessDenied, AccessControlListNotSupported: the bucket forbids it
  */
 export function isPublicAcl(acl: string | undefined, { ownership, publicAccessBlock }: Partial<BucketSettings>): boolean {
-  if (OWNER_ONLY.includes(acl || "private")) return false;
+  if (isOwnerOnly(acl)) return false;
   if (FOR_SERVICES.includes(acl)) throw refused(`x-amz-acl: ${acl}`, ONLY_THESE);
   if (acl !== PUBLIC_READ) throw invalidValue("x-amz-acl", acl ?? "", ONLY_THESE);
   if (ownership === "BucketOwnerEnforced") throw new S3Error("AccessControlListNotSupported", "The bucket does not allow ACLs.");

@@ -1,6 +1,8 @@
 /** Answers the requests to a gateway's port that are not for S3: health checks, metrics, and browsers that want the console. */
+
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { bearerIn } from "../../core/access/file-credential.ts";
+import { isForwarded } from "../../core/base/forwarding.ts";
 import { isLoopback } from "../../core/base/units.ts";
 import { parseRequest } from "../s3-protocol/request.ts";
 import type { ClusterMetrics } from "./cluster-metrics.ts";
@@ -30,8 +32,7 @@ export function answerServiceRoute(routes: ServiceRoutes, request: IncomingMessa
   const { remoteAddress = "" } = socket;
   const bearer = bearerIn(headers.authorization);
   // A reverse proxy on this machine asks for others.
-  const isLocal =
-    (isLoopback(remoteAddress) || remoteAddress === options.host) && !("x-forwarded-for" in headers || "forwarded" in headers);
+  const isLocal = (isLoopback(remoteAddress) || remoteAddress === options.host) && !isForwarded((name) => headers[name]);
   const isForOwnMetrics = url === METRICS_TARGET && isLocal && (headers.authorization === undefined || bearer !== undefined);
   const arrival = () => gateway.arrivalOf(parseRequest("GET", "/", request.rawHeaders), { address: remoteAddress });
   const answer = isForOwnMetrics

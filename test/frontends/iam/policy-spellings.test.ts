@@ -132,3 +132,14 @@ test("ordinary policies have no warnings", () => {
   ];
   expect(policies.flatMap((policy) => policyWarnings("it", policy))).toEqual([]);
 });
+
+test.each(["data/* ", "Data/*", " data/a", "/DATA/a\t"])("a Deny of %p is read as it was meant, and an Allow is not", (name) => {
+  const Resource = arn(name);
+  for (const parse of name === "data/* " ? [ofUser, ofBucket] : [ofUser]) {
+    expect(effectOf(parse({}, { Effect: "Deny", Resource }), "GetObject")).toBe("Deny");
+    expect(effectOf(parse({ Resource: undefined, NotResource: Resource }), "GetObject")).toBeUndefined();
+    expect(effectOf(parse({ Resource }), "GetObject")).toBeUndefined();
+    expect(policyWarnings("it", parse({ Effect: "Deny", Resource })).join()).toContain("so it is read as");
+  }
+  expect(effectOf(ofUser({}, { Effect: "Deny", Resource: arn("data/A") }), "GetObject")).toBe("Allow");
+});

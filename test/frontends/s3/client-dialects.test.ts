@@ -96,7 +96,7 @@ test("the ETag of a copy is also a header, as in MinIO", async () => {
 test("an ACL has the grantee's type as an attribute and as an element, and can be sent back", async () => {
   await s3.send("PUT", "/photos/acl", "text");
   const acl = (await s3.send("GET", "/photos/acl?acl")).text;
-  expect(acl).toMatch(/xsi:type="CanonicalUser">.*<Type>CanonicalUser<\/Type><\/Grantee>/);
+  expect(acl).toMatch(/xsi:type="CanonicalUser"><Type>CanonicalUser<\/Type><ID>/); // s3cmd reads the last element
   expect((await s3.send("PUT", "/photos/acl?acl", acl)).status).toBe(200);
 });
 

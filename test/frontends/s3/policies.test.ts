@@ -518,7 +518,12 @@ test("only a trusted proxy is believed about the client", () => {
   ]);
   const from = (address) => originOf(request, { address, isSecure: false }, (one) => one.startsWith("127."));
   expect([from("::ffff:127.0.0.1"), from("::ffff:203.0.113.9")]).toEqual([
-    { address: "198.51.100.7", isSecure: true, tlsVersion: "1.0" },
-    { address: "203.0.113.9", isSecure: false },
+    { address: "198.51.100.7", isSecure: true, tlsVersion: "1.0", claimedAddresses: ["192.0.2.1"] },
+    {
+      address: "203.0.113.9",
+      isSecure: false,
+      claimedAddresses: ["192.0.2.1", "198.51.100.7", "127.0.0.2"],
+      claimsPlainHttp: false,
+    },
   ]);
 });

@@ -5,6 +5,7 @@
 
 import { constants } from "node:crypto";
 import { messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { isForwarded } from "../../../core/base/forwarding.ts";
 import { checkedTraceparent } from "../../../core/base/trace-context.ts";
 import { formatAddress, isLoopback } from "../../../core/base/units.ts";
 import { CHUNK_BYTES_MAX, DRAIN_MS, HTTP_IDLE_MS, MESSAGE_BYTES_MAX } from "../../../core/limits.ts";
@@ -329,7 +330,8 @@ function answering(options: HttpServerOptions, controlled: ControlHandler | unde
     // These metrics name no bucket or file, so all users of the machine may scrape them, under any host name.
     const isMetrics = pathname === "/metrics" && reading;
     // If a server listens only on an external address, requests from its own machine come from that address.
-    if (isMetrics && (isLoopback(from) || from === host)) return new Response(metrics());
+    if (isMetrics && (isLoopback(from) || from === host) && !isForwarded((name) => request.headers.get(name)))
+      return new Response(metrics());
     if (gate) await gate.catchUpFor?.(request.headers.get("authorization"));
     const caller = identify();
     return isMetrics ? new Response(metrics()) : await answerCaller(request, pathname, caller, http);

@@ -53,8 +53,9 @@ export async function oneBucket(request: ConsoleRequest, name: string): Promise<
   };
 }
 
-export async function createBucket({ buckets, by }: ConsoleRequest, name: string): Promise<object> {
-  await atField("name", buckets.create(name, by));
+export async function createBucket(request: ConsoleRequest, name: string, own: ConsoleRequest): Promise<object> {
+  const { buckets, by } = request;
+  await atField("name", buckets.create(name, by, false, {}, endGrantsWith(own.client, request.runtime, name, by, "creation")));
   return {};
 }
 
@@ -97,7 +98,7 @@ export async function removeBucket(request: ConsoleRequest, name: string, own: C
     requireMayRemove(authorizer.context, policy);
   }
   await removeLoneMarkers(request, name);
-  const endGrants = endGrantsWith(own.client, request.runtime, name, request.by);
+  const endGrants = endGrantsWith(own.client, request.runtime, name, request.by, "deletion");
   await request.buckets.remove(name, request.by, endGrants).catch(async (error: unknown) => {
     const isNotEmpty = error instanceof BucketError && error.code === "BucketNotEmpty";
     throw isNotEmpty && (await keepsOnlyMoved(request, name).catch(ignoreFailure))

@@ -1,12 +1,16 @@
 /**
  * Ends the grants of a bucket that is being deleted, so that they do not open a later bucket of that name. What a provisioning
- * file declares stays, because a start creates its bucket again, but does not repeat its grants.
+ * file declares stays, because a start creates its bucket again, but does not repeat its grants. Older releases have left such
+ * grants behind, so the creation of a bucket ends those, too.
  */
 import type { Client } from "../../../client/client.ts";
 import { codeOf } from "../../../core/base/errors.ts";
+import { bucketName } from "../../../core/base/register-name.ts";
+import { DAY_MS } from "../../../core/base/units.ts";
 import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
 import type { EndGrants } from "../../buckets/buckets.ts";
 import { claimOf, provisionRegister, standingOf } from "../../buckets/provision-record.ts";
+import { keptVersions } from "../../buckets/versions.ts";
 import { readSnapshot } from "../users/account.ts";
 import { UserAdministration } from "../users/administration.ts";
 import * as changes from "../users/changes.ts";
@@ -17,16 +21,33 @@ import { grantNamed, grantsAsStated, removeIfUnused } from "./stored.ts";
 
 type IsDeclared = (kind: string, name: string, field: string, value: unknown) => boolean;
 
+export type Occasion = "deletion" | "creation";
+
+/** Users may be imported before their buckets. Their grants wait this long for a bucket that is not known to have been deleted. */
+const AWAITS_BUCKET_MS = 7 * DAY_MS;
+
 /** The change that ends the grants of `bucket`. Undefined: these users have none. `client` reads the record of provisioning. */
-export async function endingOfGrants(client: Client, users: Users, bucket: string): Promise<changes.Change | undefined> {
-  if (stepsFor(users, bucket, () => false).length === 0) return undefined;
+export async function endingOfGrants(
+  client: Client,
+  users: Users,
+  bucket: string,
+  occasion: Occasion,
+): Promise<changes.Change | undefined> {
+  if (stepsFor(users, bucket, () => false, Number.POSITIVE_INFINITY).length === 0) return undefined;
+  const untilMs = occasion === "deletion" ? Number.POSITIVE_INFINITY : await leftOverUntilMs(client, bucket);
   const record = (await provisionRegister(client).read())?.value;
   const isDeclared: IsDeclared = (...field) => record !== undefined && standingOf(record, claimOf(record, ...field)) === "latest";
-  return (before, context) => changes.inOrder(...stepsFor(before, bucket, isDeclared))(before, context);
+  return (before, context) => changes.inOrder(...stepsFor(before, bucket, isDeclared, untilMs))(before, context);
+}
+
+/** The grants that were stored until this time were meant for an earlier bucket of that name. */
+async function leftOverUntilMs(client: Client, bucket: string): Promise<number> {
+  const [last] = await keptVersions({ client }, bucketName(`/${bucket}`), { limit: 1 });
+  return Math.max(last?.tombstone ? last.writtenAtMs : 0, client.timeMs() - AWAITS_BUCKET_MS);
 }
 
 /** For commands and the web console. A token that may not change users cannot delete a bucket that is marked as having grants. */
-export function endGrantsWith(client: Client, runtime: UsersRuntime, bucket: string, by: string): EndGrants {
+export function endGrantsWith(client: Client, runtime: UsersRuntime, bucket: string, by: string, occasion: Occasion): EndGrants {
   return async ({ hasConsoleGrants }) => {
     const users = await usersIfAllowed(client, runtime);
     if (users === undefined && hasConsoleGrants) {
@@ -34,7 +55,7 @@ export function endGrantsWith(client: Client, runtime: UsersRuntime, bucket: str
         "The web console has given users access to the bucket. Only an administrator or an S3 client can delete it.";
       throw new BucketError("AccessDenied", message, { BucketName: bucket });
     }
-    const ending = users && (await endingOfGrants(client, users, bucket));
+    const ending = users && (await endingOfGrants(client, users, bucket, occasion));
     if (ending !== undefined) await new UserAdministration(client, runtime, by).change(ending);
   };
 }
@@ -50,9 +71,11 @@ async function usersIfAllowed(client: Client, runtime: UsersRuntime): Promise<Us
   }
 }
 
-function stepsFor(all: Users, bucket: string, isDeclared: IsDeclared): readonly changes.Change[] {
+/** Grants that were stored after `untilMs` stay. */
+function stepsFor(all: Users, bucket: string, isDeclared: IsDeclared, untilMs: number): readonly changes.Change[] {
   const isInBucket = ({ path }: { readonly path: string }): boolean => path.startsWith(`/${bucket}/`);
   const grants = new Map([...all.policies.keys()].map((name) => [name, grantNamed(all, name)]));
+  const isDue = (policy: string): boolean => (all.policies.get(policy)?.updatedAtMs ?? 0) <= untilMs;
   const steps: changes.Change[] = [];
   const detached = new Set<string>();
   for (const kind of ["users", "groups"] as const)
@@ -60,14 +83,17 @@ function stepsFor(all: Users, bucket: string, isDeclared: IsDeclared): readonly 
       const held = policies.flatMap((policy) => grants.get(policy) ?? []);
       const ended = policies.filter((policy) => {
         const grant = grants.get(policy);
-        return grant && isInBucket(grant) && !isDeclared(kind, name, grant.level, grantsAsStated(held, grant.level));
+        return (
+          grant && isInBucket(grant) && isDue(policy) && !isDeclared(kind, name, grant.level, grantsAsStated(held, grant.level))
+        );
       });
       if (ended.length > 0) steps.push(changes.detachPolicies(kind === "users" ? { user: name } : { group: name }, ended));
       for (const policy of ended) detached.add(policy);
     }
-  for (const { accessKey, policy = "" } of all.serviceAccounts.values()) {
+  for (const { accessKey, policy = "", updatedAtMs } of all.serviceAccounts.values()) {
     const ended = grantsIn(policy).filter(isInBucket);
-    if (ended.length === 0 || isDeclared("service-accounts", accessKey, "policy", JSON.parse(policy))) continue;
+    if (ended.length === 0 || updatedAtMs > untilMs || isDeclared("service-accounts", accessKey, "policy", JSON.parse(policy)))
+      continue;
     const rest = ended.reduce((text, { path }) => withGrant(text, path, undefined), policy);
     steps.push(changes.updateServiceAccount(accessKey, { policy: rest || NO_ACCESS }));
   }

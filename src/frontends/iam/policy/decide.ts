@@ -84,6 +84,8 @@ function isMet(condition: Condition, effect: Statement["effect"], question: Ques
 function readingsOf(key: string, values: readonly string[], { caller, action }: Question): readonly (readonly string[])[] {
   // Policies test for a caller without a key either with Null, or with the id that Amazon gives such a caller.
   if (key === "aws:userid" && caller === undefined) return [[], ["anonymous"]];
+  // The first value is known, and the others are the claims of forwarding headers.
+  if (values.length > 1 && (key === "aws:sourceip" || key === "aws:securetransport")) return values.map((value) => [value]);
   if (values.length === 0 || !namesTag(key)) return [values];
   // Tags whose names differ only in case match the same key.
   const each = values.map((value) => [value]);

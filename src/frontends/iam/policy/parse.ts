@@ -152,10 +152,12 @@ export function parseStatement(source: StatementSource, bucket: string | undefin
   // Data catalogs put permissions for other services, such as KMS, into the same session policy. Those are ignored.
   const isOurs = (name: string): boolean => bucket !== undefined || !/^(?:arn:aws:)?(?!s3:|arn:)[a-z\d-]+:/i.test(name);
   const actions = actionsOf(listOf(either("Action", source.Action, source.NotAction)).filter(isOurs), source);
-  const resources = listOf(either("Resource", source.Resource, source.NotResource)).filter(isOurs);
+  const written = listOf(either("Resource", source.Resource, source.NotResource)).filter(isOurs);
   const isNotResource = source.Resource === undefined;
-  const isNormalized = bucket === undefined && (source.Effect === "Deny") !== isNotResource;
-  const patterns = resources.map((arn) => parseResource(isNormalized ? normalizedResource(arn) : arn, bucket, dialect));
+  // A bucket's own policy is refused if it misspells the name of the bucket.
+  const meant = written.map((arn) => (bucket === undefined ? normalizedResource(arn) : arn.trimEnd()));
+  const resources = (source.Effect === "Deny") !== isNotResource ? [...new Set([...written, ...meant])] : written;
+  const patterns = resources.map((arn) => parseResource(arn, bucket, dialect));
   const canApply = (action: Action) => resources.some((arn) => (isOfObjects(action) ? /[/*?]/.test(arn) : !arn.includes("/")));
   const isChecked = bucket !== undefined && !isNotResource && [...actions].some((action) => !SERVED_LATER.includes(action));
   if (isChecked && ![...actions].some(canApply))

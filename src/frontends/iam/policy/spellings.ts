@@ -24,9 +24,11 @@ export interface WrittenCondition {
   readonly values: readonly string[];
 }
 
-/** No bucket name begins with a slash. */
+/** No bucket name begins with a slash, or has a space or a capital letter. A space at the end of a key is hardly ever meant. */
 export function normalizedResource(arn: string): string {
-  return arn.replace(/^(arn:aws:s3:::)\/+(?=[^/])/, "$1");
+  const lowerCase = (name: string): string =>
+    name.replace(/\$\{[^{}]*\}|[A-Z]/g, (part) => (part.length > 1 ? part : part.toLowerCase()));
+  return arn.trimEnd().replace(/(?<=^arn:aws:s3:::)\/*((?:\$\{[^{}]*\}|[^/])+)/, (_, bucket: string) => lowerCase(bucket.trim()));
 }
 
 /** A value of a condition in the form that the values of requests have when they are compared. */

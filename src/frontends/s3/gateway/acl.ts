@@ -5,12 +5,14 @@ import { shellCommand } from "../../../core/base/shell.ts";
 import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
 import { aclsInForce, type BucketSettings, withGrants } from "../../../core/bucket-settings/settings.ts";
 import type { Buckets } from "../../buckets/buckets.ts";
+import { permissionFor } from "../../iam/needs.ts";
 import { LISTINGS, OBJECT_READS } from "../../iam/policy/actions.ts";
 import { PUBLIC_ACL } from "../../s3-protocol/attributes.ts";
 import {
   aclXml,
   blockedAcl,
   cannedAclIn,
+  isOwnerOnly,
   isPublicAcl,
   isPublicObject,
   PUBLIC_READ,
@@ -20,6 +22,7 @@ import { XmlNode } from "../../s3-protocol/parse-xml.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
 import { header, targetOf } from "../../s3-protocol/target.ts";
 import type { Call, S3Response } from "./call.ts";
+import { versionHeaders } from "./versioning.ts";
 import { amendObject, requiredVersion } from "./versions.ts";
 
 /** Placeholder for the empty body of a request whose ACL is in the `x-amz-acl` header. */
@@ -108,9 +111,15 @@ export async function getObjectAcl(call: Call): Promise<S3Response> {
 
 export async function putObjectAcl(call: Call): Promise<S3Response> {
   const acl = await wantedAcl(call);
-  await requiredVersion(call, targetOf(call));
+  const version = await requiredVersion(call, targetOf(call));
   const { bucket, key } = call.request;
   const settings = await call.buckets.require(bucket);
+  if (call.authorizer.mustKeepAcl) {
+    // A public ACL that the bucket ignores for now would apply again later, so such an object does not count as private.
+    const hasPublicAcl = isPublicObject({ ...settings, publicAccessBlock: undefined, ownership: undefined }, version);
+    if (isOwnerOnly(acl) && !hasPublicAcl) return { headers: versionHeaders(settings.versioned, version) };
+    await call.authorizer.require(permissionFor("PutObjectAcl", targetOf(call)));
+  }
   if (publishesExplicitly(call, acl, settings))
     await call.authorizer.requireMayPublish(OBJECT_READS.map((action) => ({ action, bucket, key })));
   const headers = await aclHeaders(call, settings, acl);

@@ -2,8 +2,15 @@
 
 import { isUtf8 } from "node:buffer";
 import { assert } from "../../../core/base/errors.ts";
-import { ignoresAclsByOption, withBlock, withOwnership } from "../../../core/bucket-settings/acl-consent.ts";
+import {
+  ignoresAclsByOption,
+  shownBlock,
+  withBlock,
+  withIgnoredAcls,
+  withOwnership,
+} from "../../../core/bucket-settings/acl-consent.ts";
 import { type BucketSettings, OWNERSHIPS } from "../../../core/bucket-settings/settings.ts";
+import { openedByAcls } from "../../buckets/public-acls.ts";
 import type { CallerContext } from "../../iam/condition-values.ts";
 import { grantsOf, limitedUser, requireMayGrant, requireMayRemove } from "../../iam/no-widening.ts";
 import { LISTINGS, OBJECT_READS } from "../../iam/policy/actions.ts";
@@ -80,8 +87,17 @@ export async function checkedPolicy(text: string, bucket: string, known: KnownPr
   return { ...policy, text, newestUserMs };
 }
 
-export function deleteBucketPolicy(call: Call): Promise<S3Response> {
-  return replacePolicy(call, undefined);
+/**
+ * MinIO has no ACLs, so its clients make a bucket private by deleting its policy, as `mc anonymous set none` does. For them, this
+ * also disables the public ACLs, until `--public-acls honor` enables them again. Amazon's clients expect ACLs to stay.
+ */
+export async function deleteBucketPolicy(call: Call): Promise<S3Response> {
+  const { buckets, request, by } = call;
+  const answer = await replacePolicy(call, undefined);
+  const meansPrivate = request.headers.get("user-agent")?.startsWith("MinIO ");
+  if (meansPrivate && openedByAcls(await buckets.requireCurrent(request.bucket)) !== undefined)
+    await buckets.changeEverywhere(request.bucket, (old) => withIgnoredAcls(old, true), by);
+  return answer;
 }
 
 async function replacePolicy(call: Call, policy: SentPolicy | undefined): Promise<S3Response> {
@@ -138,7 +154,7 @@ async function requireMayHonorAcls({ authorizer, buckets, request: { bucket } }:
 }
 
 export async function getPublicAccessBlock({ buckets, request }: Call): Promise<S3Response> {
-  const { publicAccessBlock: block } = await buckets.require(request.bucket);
+  const block = shownBlock(await buckets.requireCurrent(request.bucket));
   if (block === undefined) throw new S3Error("NoSuchPublicAccessBlockConfiguration", "The bucket has no public access block.");
   const elements = {
     BlockPublicAcls: block.blockPublicAcls,

@@ -3,7 +3,7 @@
 import { withOwnership } from "../../../core/bucket-settings/acl-consent.ts";
 import { OWNERSHIPS } from "../../../core/bucket-settings/settings.ts";
 import { isOpen } from "../../../core/cluster/accounts.ts";
-import { endingOfGrants } from "../../iam/grants/ending.ts";
+import { endingOfGrants, type Occasion } from "../../iam/grants/ending.ts";
 import { requireMayRemove } from "../../iam/no-widening.ts";
 import { OWNER } from "../../s3-protocol/attributes.ts";
 import { XmlNode } from "../../s3-protocol/parse-xml.ts";
@@ -31,7 +31,8 @@ export async function createBucket(call: Call): Promise<S3Response> {
   const hasLock = isTrue("x-amz-bucket-object-lock-enabled", header(call, "x-amz-bucket-object-lock-enabled"));
   const tags = (await call.document(new XmlNode(""))).first("Tags");
   if (tags?.first("Tag") !== undefined) await call.authorizer.require({ action: "TagResource", bucket, key: "" });
-  await buckets.create(bucket, by, hasLock, { ...(ownership && withOwnership({}, ownership)), tags: tags && bucketTagsIn(tags) });
+  const settings = { ...(ownership && withOwnership({}, ownership)), tags: tags && bucketTagsIn(tags) };
+  await buckets.create(bucket, by, hasLock, settings, () => endGrants(call, "creation"));
   return { headers: { location: `/${bucket}` } };
 }
 
@@ -53,14 +54,14 @@ export async function deleteBucket(call: Call): Promise<S3Response> {
   const policy = await policies.of(bucket);
   if (policy !== undefined) await authorizer.requirePolicyRight(bucket);
   requireMayRemove(authorizer.context, policy);
-  await buckets.remove(bucket, by, () => endGrants(call));
+  await buckets.remove(bucket, by, () => endGrants(call, "deletion"));
   return { status: 204 };
 }
 
 /** The gateway does this with the account of the users, because the caller need not be allowed to manage them. */
-async function endGrants({ callers: { register }, owners, request, by }: Call): Promise<void> {
+async function endGrants({ callers: { register }, owners, request, by }: Call, occasion: Occasion): Promise<void> {
   if (register === undefined) return;
-  const ending = await endingOfGrants(owners.gateway.client, (await register.read()).users, request.bucket);
+  const ending = await endingOfGrants(owners.gateway.client, (await register.read()).users, request.bucket, occasion);
   const isS3Key = (name: string): boolean => owners.hasKeyNamed(name);
   if (ending !== undefined) await register.change(ending, { isS3Key, ...(isOpen(owners.gateway.client.map) && { by }) });
 }

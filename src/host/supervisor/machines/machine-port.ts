@@ -12,6 +12,7 @@ import { listenFailure } from "../../../adapters/transport/listen-failure.ts";
 import { peerAddresses } from "../../../adapters/transport/peer-addresses.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { asFailure } from "../../../core/base/failure.ts";
+import { isForwarded } from "../../../core/base/forwarding.ts";
 import { parseJson } from "../../../core/base/json.ts";
 import { isSameSecret } from "../../../core/base/same-secret.ts";
 import { isLoopback, parseAddress } from "../../../core/base/units.ts";
@@ -91,10 +92,11 @@ export function serveMachinePort(options: MachinePortOptions | Pick<MachinePortO
   const answer = async (asked: Request, from: string): Promise<Response> => {
     const { url, headers } = asked;
     const route = URL.parse(url)?.pathname;
-    if (route === LOCAL_ROUTE && isLoopback(from)) return Response.json(await local());
+    const isLocal = isLoopback(from) && !isForwarded((name) => headers.get(name));
+    if (route === LOCAL_ROUTE && isLocal) return Response.json(await local());
     if (!("machineKey" in options)) return new Response("this machine waits for its disks\n", { status: 503 });
     const { machineKey, report, repair } = options;
-    if (route === REPAIR_ROUTE && isLoopback(from)) return await answerRepair(asked, machineKey, repair);
+    if (route === REPAIR_ROUTE && isLocal) return await answerRepair(asked, machineKey, repair);
     if (route !== REPORT_ROUTE)
       return new Response(`${UNKNOWN_ROUTE} of store level ${STORE_LEVEL}. ${SAME_RELEASE}\n`, { status: 404 });
     const nonce = headers.get(NONCE) ?? "";
