@@ -5,7 +5,8 @@ import { metric } from "../core/base/metrics/exposition.ts";
 import { asReported } from "../core/cluster/health/health.ts";
 import { isLeaderless, superNodeName } from "../core/cluster/map/supernodes.ts";
 import { tombstoneGraceMs } from "../core/cluster/retention/retention.ts";
-import { failuresTolerated, PARTITION_STATES, partitionStates } from "../core/register/redundancy.ts";
+import { PARTITION_STATES, partitionStates } from "../core/register/redundancy.ts";
+import { type Figures, toleranceOf, withoutOutage } from "../core/register/tolerance.ts";
 import type { AdaptiveStatus, NodeStatus, StatusReply } from "../core/wire/generated/messages.ts";
 import { type ClusterMap, NodeState } from "../core/wire/generated/messages.ts";
 import { storageGauges } from "./monitoring/storage-metrics.ts";
@@ -37,6 +38,9 @@ export function gauges(status: StatusReply, map: ClusterMap, pendingFiles: numbe
 function leaderGauges(status: StatusReply, map: ClusterMap): string {
   const { state, supernodes = [], supernodesMayFail = 0, nodes, raised, policy, adaptive, rebalance } = status;
   const partitions = partitionStates(map);
+  const tolerance = toleranceOf(map, status);
+  const byEffect = (figures: Figures) =>
+    Object.entries(figures).map(([effect, count]) => [`{effect="${effect}"}`, count] as const);
   const { moving = 0, waiting = 0 } = rebalance ?? {};
   const ofNodes = (value: (node: NodeStatus) => number) =>
     nodes.map((node) => [`{node="${nodeName(node.node.number)}"}`, value(node)] as const);
@@ -62,7 +66,17 @@ function leaderGauges(status: StatusReply, map: ClusterMap): string {
     metric(
       "qdfs_node_failures_tolerated",
       "How many more DataNodes can fail, in the worst case, with every file still readable and writable.",
-      [["", failuresTolerated(map, status.storage)]],
+      [["", withoutOutage(tolerance.dataNodes)]],
+    ),
+    metric(
+      "qdfs_disk_failures_tolerated",
+      "How many more disks can fail, in the worst case, for reads (with listings and sign-ins), for writes, and without loss. -1 if too many have failed.",
+      byEffect(tolerance.disks),
+    ),
+    metric(
+      "qdfs_machine_failures_tolerated",
+      "The same as qdfs_disk_failures_tolerated, but for machines.",
+      byEffect(tolerance.machines ?? { reads: 0, writes: 0, loss: 0 }),
     ),
     metric(
       "qdfs_rebalance_partitions",

@@ -24,7 +24,13 @@ export const ADVICE_BUGS: readonly UnitTestBug[] = [
     ["a restore uses a removed SuperNode", "!isRemoved(one) &&", ""],
     ["a restore trusts a version that refused starts have raised", "haveBranched &&", "false &&"],
   ]),
-  ...disabledGuards("src/core/views/layout-figures.ts", "test/core/cluster/layout.test.ts", [
-    ["the printed tolerance overlooks missing shards", "Math.min(byMap.withoutLoss, spareShards)", "byMap.withoutLoss"],
+  ...disabledGuards("src/core/cluster/health/lagging.ts", "test/cli/leave.test.ts", [
+    ["a rebuild claims all copies beside a full disk", "Boolean(node.full ||", "Boolean(false ||"],
+  ]),
+  ...disabledGuards("src/core/register/tolerance.ts", "test/core/cluster/layout.test.ts", [
+    ["the printed tolerance overlooks missing shards", "reported === undefined ? planned", "true ? planned"],
+    ["the printed tolerance overlooks the latest writes", "nodes.length - w + 1", "1"],
+    ["the printed tolerance overlooks that listings need a SuperNode", "Math.min(reads, besideSuperNodes)", "reads"],
+    ["the printed tolerance takes each directory for a disk", "hostId && device ?", "false ?"],
   ]),
 ];

@@ -3,6 +3,7 @@ import { connect } from "../../client/connect.ts";
 import { deadline } from "../../core/base/concurrency/retry.ts";
 import { isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import { HEARTBEAT_MS } from "../../core/limits.ts";
+import { statusTolerance } from "../../core/register/tolerance.ts";
 import { formatLayout } from "../../core/views/layout.ts";
 import { layoutOf } from "../../core/views/layout-figures.ts";
 import { shouldOfferDirectShards } from "../../frontends/buckets/direct-shards-offer.ts";
@@ -27,7 +28,12 @@ export async function describeLayout(
         const layout = layoutOf(map, status);
         if (layout === undefined && !isLate() && !signal?.aborted) continue;
         const offersDirectShards = layout !== undefined && (await shouldOfferDirectShards(client, map));
-        return formatLayout(layout, { code: map.storage, offersDirectShards, variables });
+        return formatLayout(layout, {
+          code: map.storage,
+          offersDirectShards,
+          variables,
+          tolerance: statusTolerance(map, status),
+        });
       }
     } finally {
       await client.close();

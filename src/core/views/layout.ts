@@ -2,9 +2,12 @@
 import { formatMany, formatSize } from "../base/units.ts";
 import { codeCommand, DIRECT_SHARDS_GAIN } from "../cluster/capacity/code-advice.ts";
 import type { Code } from "../cluster/capacity/storage.ts";
+import type { Tolerance } from "../register/tolerance.ts";
 import type { Layout } from "./layout-figures.ts";
+import { formatTolerance, formatToleranceDetails } from "./tolerance.ts";
 
 export interface AdviceContext {
+  readonly tolerance?: Tolerance;
   /** The erasure code in force, if there is one. */
   readonly code?: Code | null | undefined;
   /** Whether to suggest direct shards for that code. */
@@ -14,24 +17,19 @@ export interface AdviceContext {
 }
 
 export function formatLayout(layout: Layout | undefined, context: AdviceContext = {}): readonly string[] {
-  if (layout === undefined)
-    return ["the usable space and the number of disks that may fail are unknown until all DataNodes are up"];
-  const { dataNodes, fileSystems, rawBytes, usableBytes, failuresWithoutLoss, failuresWithoutOutage, moreSpace } = layout;
+  const { code, offersDirectShards, tolerance, variables = "" } = context;
+  const failures = tolerance === undefined ? [] : [formatTolerance(tolerance), ...formatToleranceDetails(tolerance)];
+  if (layout === undefined) return ["the usable space is unknown until all DataNodes are up", ...failures];
+  const { dataNodes, fileSystems, rawBytes, usableBytes, moreSpace } = layout;
   const space = (bytes: number): string => `${formatSize(bytes)} (${Math.round((100 * bytes) / Math.max(1, rawBytes))}%)`;
-  const disks = (count: number): string => (count === 0 ? "no disk" : formatMany(count, "disk"));
   const shared = fileSystems < dataNodes ? `, which ${dataNodes} DataNodes share` : "";
-  const limit = layout.limitedBySuperNodes ? ", because too few disks have a running SuperNode" : "";
   const lines = [
     `usable space: about ${space(usableBytes)} of ${formatSize(rawBytes)} on ${formatMany(fileSystems, "file system")}${shared}`,
     ...(layout.protectedBytes < usableBytes
       ? [`the first disk is full at about ${formatSize(layout.protectedBytes)}, and files beyond that may lack a copy`]
       : []),
-    `${disks(failuresWithoutLoss)} may fail without loss of data, and ${disks(failuresWithoutOutage)} without an outage${limit}`,
-    ...(layout.limitedByStripes
-      ? ["more disks may fail once all large files have their full number of spare shards or copies"]
-      : []),
+    ...failures,
   ];
-  const { code, offersDirectShards, variables = "" } = context;
   const advice =
     code && offersDirectShards
       ? [`${DIRECT_SHARDS_GAIN}. To use them, run: ${variables}${codeCommand(code, "--direct-shards")}`]

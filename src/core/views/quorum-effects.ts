@@ -1,5 +1,5 @@
 /** What a quorum tolerates and how much space it takes, for `qdfs quorum` and the web console. Pure. */
-import { formatMany, formatSize } from "../base/units.ts";
+import { formatSize } from "../base/units.ts";
 import { addedBytesOf } from "../cluster/capacity/room.ts";
 import { totalSpaceOf } from "../cluster/capacity/total-space.ts";
 import { asReported } from "../cluster/health/health.ts";
@@ -7,13 +7,15 @@ import { movesOf, withChangesEnded } from "../cluster/map/rebalance-plan.ts";
 import { placeable } from "../cluster/map/standing.ts";
 import { upIn } from "../cluster/map/up-nodes.ts";
 import type { QuorumSpec } from "../cluster/quorum/quorum-spec.ts";
-import { spareOf } from "../register/redundancy.ts";
+import { type Tolerance, toleranceOf } from "../register/tolerance.ts";
 import type { ClusterMap, StatusReply } from "../wire/generated/messages.ts";
+import { formatTolerance } from "./tolerance.ts";
 
 export interface QuorumEffects {
   /** How many more DataNodes may fail, whichever they are, while all files can be read. Negative: some cannot be read now. */
   readonly readsTolerate: number;
   readonly writesTolerate: number;
+  readonly tolerance: Tolerance;
   /** What all disks hold together. Null while a DataNode does not report. */
   readonly diskBytes: number | null;
 }
@@ -23,11 +25,12 @@ export function quorumEffects(stored: ClusterMap, status: StatusReply, wanted?: 
   const map = asReported(stored, status);
   const target = wanted && { ...map, policy: { ...map.policy, ...wanted } };
   const up = upIn(map);
-  const { reads, writes } = spareOf(target ? afterMoves(target) : map, up, status.storage);
+  const tolerance = toleranceOf(target ? afterMoves(target) : map, status, up);
+  const { reads, writes } = tolerance.dataNodes;
   const reports = status.nodes.filter(({ node, version }) => up.has(node.number) && version !== "");
   const isKnown = placeable(map).every(({ number }) => reports.some(({ node }) => node.number === number));
   const diskBytes = totalSpaceOf(reports).usedBytes + (target ? addedBytesOf(map, target, reports) : 0);
-  return { readsTolerate: reads, writesTolerate: writes, diskBytes: isKnown ? Math.max(0, diskBytes) : null };
+  return { readsTolerate: reads, writesTolerate: writes, tolerance, diskBytes: isKnown ? Math.max(0, diskBytes) : null };
 }
 
 function afterMoves(target: ClusterMap): ClusterMap {
@@ -36,9 +39,9 @@ function afterMoves(target: ClusterMap): ClusterMap {
   return { ...ended, partitions: ended.partitions.map((one, at) => ({ ...one, sets: moves.get(at) ?? one.sets })) };
 }
 
-export function formatEffects({ readsTolerate, writesTolerate, diskBytes }: QuorumEffects): string {
-  const tolerate = (count: number): string =>
-    count < 0 ? "fail for some files" : `tolerate ${count === 0 ? "no failure" : formatMany(count, "DataNode failure")}`;
+export function formatEffects({ tolerance, diskBytes }: QuorumEffects): string {
+  const { reads, writes } = tolerance.dataNodes;
+  const failing = reads < 0 ? "some reads fail; " : writes < 0 ? "some writes fail; " : "";
   const space = diskBytes === null ? "" : `; the disks hold about ${formatSize(diskBytes)}`;
-  return `reads ${tolerate(readsTolerate)}, and writes ${tolerate(writesTolerate)}${space}`;
+  return `${failing}${formatTolerance(tolerance)}${space}`;
 }

@@ -7,16 +7,16 @@ import { asReported } from "../cluster/health/health.ts";
 import { upIn } from "../cluster/map/up-nodes.ts";
 import { exposures, stoppedBy } from "../doctor/exposure.ts";
 import { type Headline, statusHeadline } from "../doctor/headline.ts";
+import { type Tolerance, toleranceOf, withoutOutage } from "../register/tolerance.ts";
 import type { ClusterEvent, ClusterMap, HistoryReply, Rebalance, StatusReply } from "../wire/generated/messages.ts";
 import { copiedShare, nodeRow } from "./cluster.ts";
 import { type EventRow, eventLine, eventRow } from "./events.ts";
 import { formatRate, formatResponseTime, type HistoryRow, historyRows } from "./history.ts";
 import { responseTimes } from "./response-times.ts";
+import { formatTolerance } from "./tolerance.ts";
 
 export interface TopInput {
   readonly map: ClusterMap;
-  /** See register/redundancy.ts. */
-  readonly failuresTolerated: number;
   /** With the response times of the DataNodes. */
   readonly status: StatusReply;
   readonly history: HistoryReply;
@@ -46,6 +46,7 @@ export interface Top {
   readonly headline: Headline;
   /** How many more DataNodes may fail, whichever they are, before some file cannot be read or written. */
   readonly failuresTolerated: number;
+  readonly tolerance: Tolerance;
   readonly quorum: { readonly n: number; readonly w: number; readonly r: number };
   readonly files: number;
   readonly bytes: number;
@@ -56,8 +57,9 @@ export interface Top {
   readonly events: readonly EventRow[];
 }
 
-export function topOf({ map, failuresTolerated, status, history, events, wallMs }: TopInput): Top {
+export function topOf({ map, status, history, events, wallMs }: TopInput): Top {
   const reported = asReported(map, status);
+  const tolerance = toleranceOf(reported, status);
   const { n, w, r } = status.policy;
   const [all] = history.series;
   const times = new Map(responseTimes(status.nodes).map(({ node, storeMs }) => [node, storeMs]));
@@ -66,7 +68,8 @@ export function topOf({ map, failuresTolerated, status, history, events, wallMs 
     time: new Date(wallMs).toISOString(),
     clusterId: status.clusterId,
     headline: statusHeadline(map, status),
-    failuresTolerated,
+    failuresTolerated: withoutOutage(tolerance.dataNodes),
+    tolerance,
     quorum: { n, w, r },
     files: status.files,
     bytes: status.bytes,
@@ -109,7 +112,8 @@ export function topLines(top: Top, order: Order, rows: number): readonly string[
   const summary = [`n=${quorum.n} w=${quorum.w} r=${quorum.r}`, formatFiles(files), formatSize(bytes)].join("   ");
   const lines = [
     `cluster ${top.clusterId}   ${summary}   ${top.time.slice(11, 19)}Z`,
-    `${MARKS[top.headline.severity]}${top.headline.sentence}${formatSpare(top)}`,
+    `${MARKS[top.headline.severity]}${top.headline.sentence}`,
+    formatTolerance(top.tolerance),
     "",
     ...loadLines(load),
     "",
@@ -118,12 +122,6 @@ export function topLines(top: Top, order: Order, rows: number): readonly string[
   ];
   const latest = events.slice(-Math.max(0, rows - lines.length - 2)).map(eventLine);
   return latest.length === 0 || rows - lines.length < 3 ? lines : [...lines, "", "lately", ...latest.toReversed()];
-}
-
-/** Says how many more DataNodes may fail. Empty if some files are already unavailable. */
-function formatSpare({ headline: { severity }, failuresTolerated: count }: Top): string {
-  if (severity === "critical") return "";
-  return ` ${count === 0 ? "No" : formatCount(count)} more may fail.`;
 }
 
 function loadLines(load: readonly HistoryRow[]): readonly string[] {

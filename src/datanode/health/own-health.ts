@@ -10,10 +10,12 @@ export class OwnHealth {
   readonly #clock: Clock;
   readonly #isFull: () => boolean;
   readonly #lacksShards: () => boolean;
+  readonly #device: string | undefined;
   /** For each peer whose session is not ready, the monotonic time at which that was first seen. */
   #notReadySinceMs: ReadonlyMap<NodeNumber, number> = new Map();
 
-  constructor(clock: Clock, isFull: () => boolean, lacksShards: () => boolean) {
+  constructor(clock: Clock, isFull: () => boolean, lacksShards: () => boolean, device: string | undefined) {
+    this.#device = device;
     this.#clock = clock;
     this.#isFull = isFull;
     this.#lacksShards = lacksShards;
@@ -28,6 +30,6 @@ export class OwnHealth {
   report(): NodeHealth {
     const nowMs = this.#clock.monotonicMs();
     const unreached = [...this.#notReadySinceMs].flatMap(([peer, sinceMs]) => (nowMs - sinceMs >= UNREACHED_MS ? [peer] : []));
-    return { full: this.#isFull(), unreached, lacksShards: this.#lacksShards() };
+    return { full: this.#isFull(), unreached, lacksShards: this.#lacksShards(), ...(this.#device && { device: this.#device }) };
   }
 }

@@ -2,6 +2,7 @@
 
 import type { Client } from "../../client/client.ts";
 import type { NodeNumber } from "../../core/base/ids.ts";
+import { spareShardsOf } from "../../core/cluster/capacity/storage.ts";
 import { lacksShards, type ObservedMap, writableWith } from "../../core/cluster/health/health.ts";
 import { hostOf } from "../../core/cluster/map/hosts.ts";
 import { isGone } from "../../core/cluster/map/standing.ts";
@@ -33,11 +34,13 @@ const canReadSome: Condition = (map, answering) =>
 export const canWriteAll: Condition = (map, answering) =>
   canReadAll(map, answering) && map.partitions.every(writableWith(map, answering));
 
-/** The condition must also hold without the DataNodes of this machine. */
+/** The condition must also hold without the DataNodes of this machine, and large files must keep enough shards. */
 function without(machine: string, holds: Condition): Condition {
   return (map, answering) => {
     const own = map.nodes.flatMap(({ number, grpc }) => (hostOf(grpc) === machine ? [number] : []));
-    return holds(map, new Set([...answering].filter((node) => !own.includes(node))));
+    const others = new Set([...answering].filter((node) => !own.includes(node)));
+    // The DataNodes report missing shards only after they are gone, so the map must tell beforehand.
+    return holds(map, others) && map.partitions.every((_, partition) => spareShardsOf(map, partition, others) >= 0);
   };
 }
 
@@ -57,7 +60,10 @@ export interface HealthAnswer {
 
 const OK: HealthAnswer = { status: 200, text: "ok" };
 const UNLISTED: HealthAnswer = { status: 503, text: "no SuperNode answers, so files cannot be listed" };
-const NEEDED: HealthAnswer = { status: 412, text: "without this machine, too few DataNodes would answer to write every file" };
+const NEEDED: HealthAnswer = {
+  status: 412,
+  text: "without this machine, too few DataNodes would answer to read and write every file",
+};
 const NEEDED_FOR_MAJORITY: HealthAnswer = { status: 412, text: "without this machine, the SuperNodes would have no majority" };
 
 export class Health {
@@ -91,8 +97,9 @@ export class Health {
     const machine = this.#machine;
     if (asksToStop && machine !== undefined) return this.#cached("maintenance", () => this.#mayStop(machine));
     const { holds, otherwise } = condition;
-    // Among several machines, all gateways would fail at once, and a load balancer would stop the reads and writes that work.
-    const needsSuperNode = path === CLUSTER && this.#isWholeCluster;
+    // Reads include listings. The other checks serve load balancers, which would drop all gateways of several machines at once,
+    // and so stop the reads and writes that work.
+    const needsSuperNode = holds === canReadAll || (path === CLUSTER && this.#isWholeCluster);
     return this.#cached(holds, async () => {
       if (!(await this.#client.untilAnswering(holds))) return { status: 503, text: otherwise };
       return !needsSuperNode || (await this.#client.hasSuperNode()) ? OK : UNLISTED;

@@ -7,9 +7,11 @@ import { firstAssignment } from "../../../src/core/cluster/map/placement.ts";
 import { withStanding } from "../../../src/core/cluster/membership/leave.ts";
 import { parseQuorumSpec } from "../../../src/core/cluster/quorum/quorum-spec.ts";
 import { FREE_BYTES_MIN } from "../../../src/core/limits.ts";
+import { statusTolerance } from "../../../src/core/register/tolerance.ts";
 import { bestProtection } from "../../../src/core/views/best-protection.ts";
 import { formatLayout } from "../../../src/core/views/layout.ts";
 import { layoutOf } from "../../../src/core/views/layout-figures.ts";
+import { formatTolerance, formatToleranceDetails } from "../../../src/core/views/tolerance.ts";
 import { NodeState, Standing } from "../../../src/core/wire/generated/messages.ts";
 import { mapOf, nodeOf, POLICY } from "./maps.ts";
 
@@ -47,7 +49,7 @@ function cluster(
   }));
   return [
     { ...map, weightsBySize: true },
-    { nodes: reports, supernodes: members, storage },
+    { nodes: reports, supernodes: members, storage, raised: [] },
   ] as const;
 }
 
@@ -55,25 +57,63 @@ const layout = (...given: Parameters<typeof cluster>) => layoutOf(...cluster(...
 
 const FIVE = { quorum: "majority,n=5", voters: 5 };
 
+const tolerance = (...given: Parameters<typeof cluster>) => statusTolerance(...cluster(...given));
+const CODED = { k: 2, m: 2 };
+const FOUR = { quorum: "n=4,w=3,r=2", code: CODED };
+
+// The figures are for reads, for writes, without loss, and without loss of older data.
 test.each([
-  ["three copies", "abcd", {}, 2, 1],
-  ["a late heartbeat", "abcd", { state: NodeState.SUSPECT }, 2, 1],
-  ["two disks", "ab", { quorum: "read-optimized,n=2", voters: 1 }, 1, 0],
-  ["one SuperNode", "abcd", { voters: 1 }, 2, 0],
-  ["a silent SuperNode", "abcd", { silent: 1 }, 2, 0],
-  ["SuperNodes on unknown disks", "abcd", { isListed: false }, 2, 0],
-  ["a single parity shard", "abcd", { code: { k: 3, m: 1 } }, 1, 1],
-  ["five copies and 4+4", "abcdefgh", { ...FIVE, code: { k: 4, m: 4 } }, 4, 2],
-  ["five copies and three SuperNodes", "abcdefgh", { ...FIVE, voters: 3 }, 4, 1],
-  ["complete stripes", "abcd", { code: { k: 2, m: 2 }, storage: { spares: [0, 0, 9] } }, 2, 1],
-  ["stripes of a former code with one parity shard", "abcd", { storage: { spares: [0, 9] } }, 1, 1],
-  ["stripes that wait for two new shards", "abcd", { code: { k: 2, m: 2 }, storage: { spares: [1, 0, 9] } }, 0, 0],
-  ["an unreadable stripe", "abcd", { code: { k: 2, m: 2 }, storage: { spares: [0, 0, 9], unreadable: 1 } }, 0, 0],
-  ["one file system", "aaaa", {}, 0, 0],
-  ["two directories on one file system", "aabc", {}, 1, 0],
-  ["five copies on pairs of directories", "aabbccdd", FIVE, 2, 1],
-])("the disks that may fail with %s", (_, devices, options, failuresWithoutLoss, failuresWithoutOutage) => {
-  expect(layout(devices, options)).toMatchObject({ failuresWithoutLoss, failuresWithoutOutage });
+  ["three copies", "abcd", {}, [1, 1, 1, 2]],
+  ["a disk that is down", "abcd", { state: NodeState.DOWN }, [0, 0, 0, 1]],
+  ["two disks", "ab", { quorum: "read-optimized,n=2", voters: 2 }, [1, 0, 1, 1]],
+  ["four disks", "abcd", FOUR, [2, 1, 2, 2]],
+  ["four disks, of which one is down", "abcd", { ...FOUR, state: NodeState.DOWN, silent: 1 }, [1, 0, 1, 1]],
+  ["one SuperNode", "abcd", { voters: 1 }, [0, 0, 1, 2]],
+  ["a silent SuperNode", "abcd", { ...FOUR, silent: 1 }, [1, 1, 2, 2]],
+  ["SuperNodes on unknown disks", "abcd", { isListed: false }, [0, 0, 1, 2]],
+  ["a single parity shard", "abcd", { code: { k: 3, m: 1 } }, [1, 1, 1, 1]],
+  ["five replicas and 4+2", "abcdef", { ...FIVE, code: { k: 4, m: 2 } }, [2, 2, 2, 2]],
+  ["five replicas and three SuperNodes", "abcdef", { ...FIVE, code: { k: 4, m: 2 }, voters: 3 }, [2, 2, 2, 2]],
+  ["complete stripes", "abcd", { ...FOUR, storage: { spares: [0, 0, 9] } }, [2, 1, 2, 2]],
+  ["stripes of a former code with one parity shard", "abcd", { storage: { spares: [0, 9] } }, [1, 1, 1, 1]],
+  ["stripes that wait for two new shards", "abcd", { ...FOUR, storage: { spares: [1, 0, 9] } }, [0, 1, 0, 0]],
+  ["an unreadable stripe", "abcd", { ...FOUR, storage: { spares: [0, 0, 9], unreadable: 1 } }, [-1, 1, -1, -1]],
+  ["one file system", "aaaa", {}, [0, 0, 0, 0]],
+  ["two directories on one file system", "aabc", {}, [0, 0, 0, 1]],
+  ["4+2 on pairs of directories", "aabbcc", { ...FIVE, code: { k: 4, m: 2 } }, [1, 1, 1, 1]],
+])("the disks that may fail with %s", (_, devices, options, figures) => {
+  const { disks, disksForOlderData } = tolerance(devices, options);
+  expect([disks.reads, disks.writes, disks.loss, disksForOlderData]).toEqual(figures);
+});
+
+test("the summary for scripts counts acknowledged writes, and an outage of either reads or writes", () => {
+  expect(layout("abcd")).toMatchObject({ failuresWithoutLoss: 1, failuresWithoutOutage: 1 });
+  expect(layout("abcd", FOUR)).toMatchObject({ failuresWithoutLoss: 2, failuresWithoutOutage: 1 });
+});
+
+test("directories on one file system are one disk, also while no leader hears their heartbeats", () => {
+  const [map, status] = cluster("aabc");
+  const nodes = status.nodes.map(({ node, fileSystem }) => ({ node, health: { device: fileSystem.device, unreached: [] } }));
+  expect(statusTolerance(map, { ...status, nodes })).toMatchObject({ disks: { reads: 0 }, dataNodes: { reads: 1 } });
+});
+
+test.each([
+  ["abcd", FOUR, "2 disks may fail without loss of data, 2 for reads and listings, and 1 for writes"],
+  ["abc", { state: NodeState.DOWN }, "no further disk may fail without loss of data or an outage"],
+  ["aaa", {}, "no disk may fail without loss of data or an outage; DataNodes that share a file system count as one disk"],
+  [
+    "abc",
+    { voters: 1 },
+    "1 disk may fail without loss of data, none for reads and listings, and none for writes; too few disks have a running SuperNode",
+  ],
+  // The SuperNodes of this fake are all on one machine.
+  [
+    "abc",
+    { hosts: "xyz" },
+    "1 disk may fail without loss of data or an outage; 1 machine may fail without loss of data, none for reads and listings, and none for writes",
+  ],
+])("the sentence about the disks %s with %j", (devices, options, sentence) => {
+  expect(formatTolerance(tolerance(devices, options))).toBe(sentence);
 });
 
 test.each([
@@ -110,12 +150,12 @@ test.each([
 });
 
 test("stripes are named as the reason only if they lower the number", () => {
-  const textWith = (spares) => formatLayout(layout("abcd", { storage: { spares } })).join("\n");
+  const textWith = (spares) => formatToleranceDetails(tolerance("abcd", { storage: { spares } })).join("\n");
   expect(textWith([0, 9])).toContain("spare shards");
   expect(textWith([0, 0, 9])).not.toContain("spare shards");
 });
 
-test("nothing is promised while a DataNode is down", () => {
+test("no space is promised while a DataNode is down", () => {
   expect(formatLayout(layout("abcd", { state: NodeState.DOWN }))).toEqual([expect.stringContaining("unknown")]);
 });
 

@@ -1,12 +1,14 @@
 /** What people read first: one sentence, and one finding for each cause. */
 import { describe, expect, test } from "bun:test";
+import { USERS } from "../../../src/core/base/register-name.ts";
+import { partitionOf } from "../../../src/core/cluster/map/map.ts";
 import { byCause } from "../../../src/core/doctor/causes.ts";
 import { diagnose } from "../../../src/core/doctor/diagnose.ts";
 import { headline, observedHeadline } from "../../../src/core/doctor/headline.ts";
 import { answering } from "../../../src/core/doctor/observations.ts";
 import { Standing } from "../../../src/core/wire/generated/messages.ts";
 import { statusOf } from "../../../src/frontends/console/cluster/status.ts";
-import { observationsOf, type World } from "./fakes.ts";
+import { mapOf, observationsOf, type World } from "./fakes.ts";
 
 function said(world: World): readonly [string, string] {
   const observations = observationsOf(world);
@@ -49,13 +51,29 @@ describe("the sentence about a cluster", () => {
   test("counts the files that cannot be used", () => {
     expect(said({ nodes: 5, dead: [2, 3] })).toEqual([
       "critical",
-      "20 of 50 files cannot be read or written: dn-2 and dn-3 do not answer.",
+      expect.stringMatching(
+        /^At least 20 of 50 files cannot be read or written: dn-2 and dn-3 do not answer. S3 clients can lose up to all files: listings fail/,
+      ),
     ]);
     expect(said({ nodes: 5, dead: [2, 3], headless: true })).toEqual([
       "critical",
-      "About 40% of the files cannot be read or written: dn-2 and dn-3 do not answer.",
+      expect.stringMatching(/^At least 40% of the files cannot be read or written: dn-2 and dn-3 do not answer./),
     ]);
     expect(said({ nodes: 3, full: [1, 2] })).toEqual(["critical", "30 of 30 files cannot be written: dn-1 and dn-2 are full."]);
+  });
+
+  test("tells reads from writes, and says when users cannot sign in", () => {
+    expect(said({ nodes: 4, n: 4, w: 3, dead: [1, 2] })[1]).toBe(
+      "40 of 40 files cannot be written: dn-1 and dn-2 do not answer.",
+    );
+    expect(said({ nodes: 6, n: 4, w: 3, dead: [1, 2, 3] })[1]).toMatch(
+      /^At least 40 of 60 files cannot be written: .* At least 20 of 60 files cannot be read\./,
+    );
+    const map = mapOf({ nodes: 5 });
+    const [home, second] = map.partitions[partitionOf(map, USERS)].sets[0].nodes;
+    const others = [1, 2, 3, 4, 5].filter((node) => !map.partitions[partitionOf(map, USERS)].sets[0].nodes.includes(node));
+    expect(said({ nodes: 5, dead: [home, second] })[1]).toEndWith("Users cannot sign in.");
+    expect(said({ nodes: 5, dead: others })[1]).toEndWith("on these disks.");
   });
 
   test("names a DataNode that was declared dead only while files cannot be used without it", () => {
@@ -64,7 +82,7 @@ describe("the sentence about a cluster", () => {
       const nodes = map.nodes.map((node) => (node.number === 3 ? { ...node, standing: Standing.DEAD } : node));
       return headline({ ...map, nodes }, answering({ map, ...observations }), observations.status).sentence;
     };
-    expect(declared({ w: 3, r: 1 })).toBe("30 of 40 files cannot be written: dn-3 is dead and not replaced yet.");
+    expect(declared({ w: 3, r: 1 })).toBe("At least 30 of 40 files cannot be written: dn-3 is dead and not replaced yet.");
     expect(declared({})).toBe("All files can be read and written, but some have fewer than 3 copies until they are copied.");
   });
 

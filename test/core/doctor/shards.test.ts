@@ -7,7 +7,7 @@ import { withStanding } from "../../../src/core/cluster/membership/leave.ts";
 import { diagnose } from "../../../src/core/doctor/diagnose.ts";
 import { headline } from "../../../src/core/doctor/headline.ts";
 import { healthRows } from "../../../src/core/doctor/health-rows.ts";
-import { failuresTolerated } from "../../../src/core/register/redundancy.ts";
+import { toleranceOf, withoutOutage } from "../../../src/core/register/tolerance.ts";
 import { Standing, type StorageStatus } from "../../../src/core/wire/generated/messages.ts";
 import { statusOf } from "../../../src/frontends/console/cluster/status.ts";
 import { storageGauges } from "../../../src/supernode/monitoring/storage-metrics.ts";
@@ -35,6 +35,8 @@ test("whole stripes on six disks are healthy, and have no spare disk", () => {
   expect(statusOf(observations).storage).toEqual({ severity: "note", code: "4+2", words: "600 B in shards, 0 B in copies" });
 });
 
+const failuresTolerated = (map, storage?) => withoutOutage(toleranceOf(map, { storage }).dataNodes);
+
 test("stripes that lack shards are a warning, and critical with none to spare, although all DataNodes are up", () => {
   expect(found(coded({}, { spares: [0, 5, 95] }), "thin-stripes")).toMatchObject({ severity: "warning", count: 5 });
   const last = coded({}, { spares: [2, 5, 93] });
@@ -51,10 +53,10 @@ test("unreadable stripes are the headline, and name their files", () => {
   expect(sentenceOf(observations)).toStartWith("Some large files cannot be read");
 });
 
-test("the headline mentions missing shards, too, when some partitions have lost their quorum", () => {
-  const world = { dead: [1, 2], partitions: [single([1, 2, 3], 2, 2), single([4, 5, 6], 2, 2)] };
+test("the headline mentions missing shards, too, when some partitions have lost their write quorum", () => {
+  const world = { dead: [1, 2], partitions: [single([1, 2, 3, 4], 3, 2), single([4, 5, 6], 2, 2)] };
   expect(sentenceOf(coded(world))).toEndWith("dn-1 and dn-2 do not answer.");
-  expect(sentenceOf(coded(world, { unreadable: 3 }))).toEndWith("Large files lack shards, so more may be unreadable.");
+  expect(sentenceOf(coded(world, { unreadable: 3 }))).toEndWith("Large files lack shards, so some cannot be read.");
 });
 
 test("with 2+1 and one DataNode down, the next failure loses files, and no shard is deleted", () => {

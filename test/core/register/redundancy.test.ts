@@ -2,7 +2,8 @@
 import { expect, test } from "bun:test";
 import * as fc from "fast-check";
 import { outcomeOf } from "../../../src/core/doctor/exposure.ts";
-import { failuresTolerated, partitionStates } from "../../../src/core/register/redundancy.ts";
+import { partitionStates } from "../../../src/core/register/redundancy.ts";
+import { toleranceOf, withoutOutage } from "../../../src/core/register/tolerance.ts";
 import { type ClusterMap, type Node, NodeState } from "../../../src/core/wire/generated/messages.ts";
 import { mapOf } from "../cluster/maps.ts";
 
@@ -35,7 +36,7 @@ test("any DataNodes of the tolerated number may fail, and one more in the worst 
   await fc.assert(
     fc.property(clusters, (map) => {
       const alive = aliveIn(map);
-      const tolerated = failuresTolerated(map);
+      const tolerated = withoutOutage(toleranceOf(map, {}).dataNodes);
       if (stops(map, alive)) expect(tolerated).toBe(0);
       else expect(without(alive, tolerated).some((rest) => stops(map, rest))).toBe(false);
       expect(without(alive, tolerated + 1).some((rest) => stops(map, rest))).toBe(true);

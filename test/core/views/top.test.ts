@@ -30,7 +30,6 @@ function topWith(dead: readonly number[]) {
   const event = { serial: 7, atMs: 1_700_000_000_000, kind: "node-down", node: 4, words: "dn-4 is down", severity: "warning" };
   return topOf({
     map,
-    failuresTolerated: dead.length === 0 ? 1 : 0,
     status,
     history: { stepMs: 5_000, endMs: 1_700_000_000_000, series: [LOAD] },
     events: [event],
@@ -40,7 +39,8 @@ function topWith(dead: readonly number[]) {
 
 test("the screen says how the cluster is, how fast, and what one more failure would stop", () => {
   const lines = topLines(topWith([4]), "name", 24);
-  expect(lines[1]).toBe("!  All files can be read and written, but dn-4 does not answer. No more may fail.");
+  expect(lines[1]).toBe("!  All files can be read and written, but dn-4 does not answer.");
+  expect(lines[2]).toStartWith("no further disk may fail without loss of data or an outage");
   expect(lines.find((line) => line.startsWith("writes"))).toMatch(/^writes +200\/s +▄█ +8\.0 ms +▄█$/);
   expect(lines.find((line) => line.startsWith("dn-1"))).toMatch(
     /^dn-1 +up +4 +2\.5 ms +██████░░ +75% +0 +\d partitions? stops?$/,
@@ -54,7 +54,7 @@ test("a disk is full as soon as nothing more fits, whoever fills it", () => {
   const { map, status } = observationsOf({ statuses: { 1: { usedBytes: GIB, capacityBytes: 100 * GIB, freeBytes: 2 ** 20 } } });
   if (status === undefined) throw new Error("a SuperNode answers");
   const history = { stepMs: 5_000, endMs: 0, series: [LOAD] };
-  const top = topOf({ map, failuresTolerated: 1, status, history, events: [], wallMs: 0 });
+  const top = topOf({ map, status, history, events: [], wallMs: 0 });
   expect(topLines(top, "full disks", 24).find((line) => line.startsWith("dn-"))).toMatch(/^dn-1 .* ████████ 100% /);
 });
 

@@ -1,44 +1,21 @@
-/** A store on several disks tolerates as many failed disks as its first start has printed. */
+/** The layouts of a store on several disks, and their recovery. tolerance.test.ts checks how many disks may fail. */
 import { expect, test } from "bun:test";
 import { TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { SeveralDisks } from "./several-disks.ts";
 
-const PROMISE = /(\d) disks? may fail without loss of data, and (\d) disks? without an outage/;
-
 /** The first disks have the SuperNodes, so their loss is the worst case. */
 const firstDisks = (count: number): number[] => Array.from({ length: count }, (_, index) => index + 1);
 
-for (const { disks, code, env = {}, printed } of [
-  { disks: 3, code: "copies", printed: [2, 1] },
-  { disks: 4, code: "2+2", printed: [2, 1] },
-  { disks: 6, code: "4+2", printed: [2, 1] },
-  { disks: 8, code: "4+4", env: { MINIO_STORAGE_CLASS_STANDARD: "EC:4" }, printed: [4, 2] },
-])
-  test.if(WITH_MACHINES)(`${disks} disks with ${code} tolerate the failures that the start has printed`, async () => {
-    await using network = await TestNetwork.create(1);
-    const store = await SeveralDisks.mount(network, disks);
-    const { machine, objects } = store;
-    store.env = env;
-    const [line, ...counts] = PROMISE.exec((await store.boot()).log()) ?? [];
-    const [withoutLoss, withoutOutage] = counts.map(Number);
-    expect([withoutLoss, withoutOutage]).toEqual(printed);
-    const shown = await machine.ok(["storage"]);
-    expect(shown).toStartWith(`${code}: `);
-    expect(shown).toContain(line);
-    await objects.putSome(machine);
-    // Large objects must depend on their shards alone.
-    if (code !== "copies") await machine.ok(["storage", "set", code, "--drop-copies-after", "0s", "--until-done"]);
-
-    await store.takeAway(...firstDisks(withoutOutage));
-    await store.expectReadable();
-    await store.boot();
-    await objects.putSome(machine);
-    await store.expectReadable();
-
-    await store.takeAway(...firstDisks(withoutLoss).slice(withoutOutage));
-    await machine.ok(["recover", "--accept-loss"]);
-    await store.expectReadable();
-  });
+test.if(WITH_MACHINES)("three disks keep all but the latest writes after the loss of two, as their start says", async () => {
+  await using network = await TestNetwork.create(1);
+  const store = await SeveralDisks.mount(network, 3);
+  expect((await store.boot()).log()).toContain("all but the latest writes survive the loss of 2 disks");
+  await store.objects.putSome(store.machine);
+  await store.machine.ok(["repair"]);
+  await store.takeAway(...firstDisks(2));
+  await store.machine.ok(["recover", "--accept-loss"]);
+  await store.expectReadable();
+});
 
 test.if(WITH_MACHINES)("an EC:3 store gets its fourth copies back by the command that its recovery prints", async () => {
   await using network = await TestNetwork.create(1);
@@ -50,7 +27,7 @@ test.if(WITH_MACHINES)("an EC:3 store gets its fourth copies back by the command
   await store.takeAway(4, 5, 6);
   const { exit, stdout, stderr } = await machine.run(["recover", "--accept-loss"]);
   expect(exit, stderr).toBe(0);
-  expect(stdout.toString()).toContain("with 3 copies of each file");
+  expect(stdout.toString()).toContain("now keeps 3 copies of each file");
   expect(stderr).not.toMatch(/empty place|in shards|in progress/);
   const [, raise = ""] = /does not return to 4 copies by itself.* run: qdfs (.*)/.exec(stderr) ?? [];
   expect(raise).toBe("quorum set majority,n=4");

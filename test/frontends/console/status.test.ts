@@ -26,7 +26,7 @@ test("a dead DataNode: what is wrong once, what it costs, and the commands witho
     "One more failure could make files unavailable, or lose them",
   ]);
   expect(status.partitions).toEqual({ all: 4, short: 3 });
-  expect(status.spare).toMatchObject({ nodes: 0, need: 2 });
+  expect(status.spare).toMatchObject({ disks: 0, need: 2 });
   expect(status.spare.copies.map(({ state }) => state)).toEqual(["current", "current", "unreachable"]);
   const [first, second] = status.nodes;
   expect(first).toMatchObject({

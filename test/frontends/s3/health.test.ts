@@ -16,7 +16,7 @@ function healthWith(sets: readonly object[], answering: readonly number[], asked
     asked();
     return isEnough(map, new Set(answering));
   };
-  return new Health({ untilAnswering }, clock, false);
+  return new Health({ untilAnswering, hasSuperNode: async () => true }, clock, false);
 }
 
 const majority = { nodes: [1, 2, 3], w: 2, r: 2 };
@@ -100,10 +100,28 @@ test("S3 clients can use a bucket called minio", () => {
 
 test.each([
   [true, true, [200, 200]],
-  [true, false, [503, 200]],
-  [false, false, [200, 200]],
-])("a single machine is healthy only with a SuperNode (single: %p, one answers: %p)", async (isSingle, answers, statuses) => {
-  const health = new Health({ untilAnswering: async () => true, hasSuperNode: async () => answers }, clock, isSingle);
-  const replies = ["cluster", "cluster/read"].map((route) => health.answer("GET", `/minio/health/${route}`, undefined));
-  expect((await Promise.all(replies)).map((reply) => reply?.status)).toEqual(statuses);
+  [true, false, [503, 503]],
+  [false, false, [200, 503]],
+])(
+  "the check of reads needs a SuperNode, and so does that of a single machine (single: %p, one answers: %p)",
+  async (isSingle, answers, statuses) => {
+    const health = new Health({ untilAnswering: async () => true, hasSuperNode: async () => answers }, clock, isSingle);
+    const replies = ["cluster", "cluster/read"].map((route) => health.answer("GET", `/minio/health/${route}`, undefined));
+    expect((await Promise.all(replies)).map((reply) => reply?.status)).toEqual(statuses);
+  },
+);
+
+test("a machine may not stop if large files would have too few shards without it", async () => {
+  const nodes = [1, 2, 3, 4, 5].map((number) => ({ number, grpc: `node${number}:7101` }));
+  const partitions = [{ sets: [{ nodes: [1, 2, 3, 4, 5], w: 3, r: 3 }] }];
+  const map = withHealth({ nodes, partitions, storage: { k: 2, m: 1, holders: [1, 2, 3] } }, new Map());
+  const statusOf = async (machine: string) => {
+    const probes = {
+      untilAnswering: async (isEnough) => isEnough(map, new Set([1, 3, 4, 5])),
+      hasMajorityWithout: async () => true,
+    };
+    return (await new Health(probes, clock, false, machine).answer("GET", "/minio/health/cluster?maintenance=true", undefined))
+      .status;
+  };
+  expect([await statusOf("node1"), await statusOf("node4")]).toEqual([412, 200]);
 });

@@ -5,9 +5,11 @@ import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { formatCopies, formatDuration, formatFiles, formatMany, formatSize } from "../../../core/base/units.ts";
 import { formatLagging } from "../../../core/cluster/health/lagging.ts";
 import { formatQuorum, omitsReplicas, parseQuorumSpec, type QuorumSpec } from "../../../core/cluster/quorum/quorum-spec.ts";
+import { statusTolerance } from "../../../core/register/tolerance.ts";
 import { formatQuorumStatus, formatRebalance, quorumRow } from "../../../core/views/cluster.ts";
 import { formatEffects, quorumEffects } from "../../../core/views/quorum-effects.ts";
 import { type QuorumTimes, timesWith } from "../../../core/views/response-times.ts";
+import { formatTolerance } from "../../../core/views/tolerance.ts";
 import type { SetQuorumReply } from "../../../core/wire/generated/messages.ts";
 import { newestMap } from "../../administration/newest-map.ts";
 import { checkRoom, ignoreSpaceFlag } from "../../administration/room-check.ts";
@@ -26,7 +28,7 @@ class QuorumShowCommand extends ClientCommand {
   static override paths = [["quorum", "show"]];
   static override usage = Command.Usage({
     details: `
-      Shows the current quorum, since when it has applied, the expected latencies, and any change in progress.
+      Shows the current quorum, since when it has applied, how many disks may fail, the expected latencies, and any change in progress.
     `,
     examples: [["Show the quorum", "$0 quorum"]],
   });
@@ -145,9 +147,16 @@ export const QUORUM_COMMANDS: CommandGroup = {
 async function show(output: Output, client: Client): Promise<void> {
   const status = await client.status({ eventual: true, peers: true });
   const { rebalance, nodes, policy } = status;
-  const now = timesWith(await newestMap(client, status), nodes, policy.n)(policy);
-  const words = [formatQuorumStatus(status), timesLine("now", now), ...(rebalance === null ? [] : formatRebalance(rebalance))];
-  output.row({ ...quorumRow(status), ...now, rebalance }, words.filter(Boolean).join("\n"));
+  const map = await newestMap(client, status);
+  const now = timesWith(map, nodes, policy.n)(policy);
+  const tolerance = statusTolerance(map, status);
+  const words = [
+    formatQuorumStatus(status),
+    formatTolerance(tolerance),
+    timesLine("now", now),
+    ...(rebalance === null ? [] : formatRebalance(rebalance)),
+  ];
+  output.row({ ...quorumRow(status), ...now, tolerance, rebalance }, words.filter(Boolean).join("\n"));
 }
 
 /** Describes the expected read and write latency. Empty if the DataNodes have too few measurements. */

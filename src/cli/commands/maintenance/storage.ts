@@ -8,6 +8,7 @@ import { codeCommand } from "../../../core/cluster/capacity/code-advice.ts";
 import { formatCode } from "../../../core/cluster/capacity/storage.ts";
 import { fittingCode, schemeOf } from "../../../core/cluster/capacity/storage-plan.ts";
 import { formatLagging, laggingNodes } from "../../../core/cluster/health/lagging.ts";
+import { statusTolerance } from "../../../core/register/tolerance.ts";
 import { formatLayout } from "../../../core/views/layout.ts";
 import { layoutOf } from "../../../core/views/layout-figures.ts";
 import {
@@ -67,16 +68,18 @@ class StorageShowCommand extends ClientCommand {
     const sharesDisks = layout !== undefined && layout.fileSystems < layout.dataNodes;
     const offersDirectShards = layout !== undefined && (await shouldOfferDirectShards(client, map));
     const lagging = laggingNodes(status);
-    const isShort = (layout?.failuresWithoutLoss ?? 0) < scheme.survivesDisks || lagging.length > 0;
+    const tolerance = statusTolerance(map, status);
+    const isShort = tolerance.disksForOlderData < scheme.survivesDisks || lagging.length > 0;
+    const exception = tolerance.disks.loss < scheme.survivesDisks ? ", except for the latest writes" : "";
     const condition = sharesDisks ? " if each DataNode has its own disk" : " only once all disks are up and have their data";
     const words = [
-      `${formatScheme(scheme)}${isShort ? condition : ""}`,
+      `${formatScheme(scheme)}${isShort ? condition : exception}`,
       ...(scheme.k === 0 ? [] : formatDropTime(scheme)),
       ...(scheme.directShards ? [DIRECT_SHARDS] : []),
       ...formatStorageStatus(status),
       ...(lagging.length === 0 ? [] : [formatLagging(status)]),
       ...formatWaitingCopies(scheme, status.storage),
-      ...formatLayout(layout, { code: map.storage, offersDirectShards }),
+      ...formatLayout(layout, { code: map.storage, offersDirectShards, tolerance }),
       ...(fitting && (layout === undefined || sharesDisks)
         ? [`${formatCode(fitting)} would fit this cluster: ${codeCommand(fitting, "--dry-run")}`]
         : []),
@@ -86,6 +89,7 @@ class StorageShowCommand extends ClientCommand {
       mayLackCopies: lagging.map(({ node }) => nodeName(node)),
       status: status.storage ? { uncheckedBytes: 0, droppingBytes: 0, ...status.storage } : null,
       layout: layout ?? null,
+      tolerance,
       fits: fitting ? formatCode(fitting) : null,
     };
     output.row({ ...schemeRow(scheme), ...fields }, words.join("\n"));

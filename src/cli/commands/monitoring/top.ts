@@ -1,9 +1,7 @@
 import { Command } from "clipanion";
 import type { Client } from "../../../client/connect.ts";
 import { Exit } from "../../../core/base/errors.ts";
-import { asReported } from "../../../core/cluster/health/health.ts";
 import { isLeaderless } from "../../../core/cluster/map/supernodes.ts";
-import { failuresTolerated } from "../../../core/register/redundancy.ts";
 import { type Order, orderAfter, type Top, topLines, topOf } from "../../../core/views/top.ts";
 import { newestMap } from "../../administration/newest-map.ts";
 import { ClientCommand } from "../../base/base-command.ts";
@@ -54,8 +52,7 @@ async function read(client: Client): Promise<Top> {
     ? [{ stepMs: 0, endMs: 0, series: [] }, []]
     : await Promise.all([client.history({ spanMs: SPAN_MS, nodes: false }), client.events({ limit: EVENTS_MAX })]);
   const map = await newestMap(client, status);
-  const tolerated = failuresTolerated(asReported(map, status), status.storage);
-  return topOf({ map, failuresTolerated: tolerated, status, history, events, wallMs: Date.now() });
+  return topOf({ map, status, history, events, wallMs: Date.now() });
 }
 
 /** Shows the live view until the user quits. */

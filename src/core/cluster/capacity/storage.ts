@@ -95,14 +95,6 @@ export function spareShardsOf(map: ClusterMap, partition: number, live: Readonly
   return Math.max(0, map.storage.m - waiting) - (absent.length - waiting);
 }
 
-/** The least of `spareShardsOf`, and of what the replicas report: shards may not be where they belong yet. */
-export function fewestSpareShards(map: ClusterMap, live: ReadonlySet<NodeNumber>, reported?: StorageStatus | null): number {
-  const fewest = Math.min(...map.partitions.map((_, partition) => spareShardsOf(map, partition, live)));
-  if (reported?.unreadable) return Math.min(fewest, -1);
-  const level = reported?.spares.findIndex((count) => count > 0) ?? -1;
-  return level < 0 ? fewest : Math.min(fewest, level);
-}
-
 /** The number of readable stripes that lack shards. Stripes of an earlier code count only if they have no spare shard. */
 export function thinStripes({ m, spares, restoringBytes }: StorageStatus): number {
   return spares.slice(0, restoringBytes > 0 ? 1 : m).reduce((sum, count) => sum + count, 0);

@@ -2130,13 +2130,14 @@ function writeChange(w: DirectWriter, m: Message): void {
   if (m.deletedAtMs != null) w.uint32(56).uint64(m.deletedAtMs);
 }
 function readNodeHealth(r: StrictReader, outer: number): Message {
-  const m: Message = { full: false, unreached: [], lacksShards: false };
+  const m: Message = { full: false, unreached: [], lacksShards: false, device: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 8: m.full = r.bool(); break;
       case 18: case 16: r.uint32s(tag, m.unreached); break;
       case 24: m.lacksShards = r.bool(); break;
+      case 34: m.device = r.string(); break;
       default: r.skip(tag);
     }
   }
@@ -2147,6 +2148,7 @@ function writeNodeHealth(w: DirectWriter, m: Message): void {
   if (m.full != null) w.uint32(8).bool(m.full);
   if (m.unreached?.length > 0) { w.uint32(18).fork(); for (const value of m.unreached) w.uint32(value); w.ldelim(); }
   if (m.lacksShards != null) w.uint32(24).bool(m.lacksShards);
+  if (m.device != null) w.uint32(34).string(m.device);
 }
 function readChangeBatch(r: StrictReader, outer: number): Message {
   const m: Message = { changes: [], diskId: "", current: 0, through: 0, generation: 0, life: "", run: "", commits: 0, health: null, timeMs: 0, heldMs: 0 };

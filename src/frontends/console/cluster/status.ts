@@ -12,6 +12,7 @@ import { newestBackup } from "../../../core/cluster/health/backup-status.ts";
 import { lacksReplicas } from "../../../core/cluster/health/health.ts";
 import type { MirrorStatus } from "../../../core/cluster/health/mirror-status.ts";
 import { isReplica } from "../../../core/cluster/map/map.ts";
+import { distinctSets } from "../../../core/cluster/map/replica-sets.ts";
 import { isLeaderless } from "../../../core/cluster/map/supernodes.ts";
 import { formatPlace, machineName, nodeLabel, nodeLabelIn, placeOf } from "../../../core/cluster/membership/places.ts";
 import { byCause } from "../../../core/doctor/causes.ts";
@@ -25,11 +26,12 @@ import { answering, formatPartitionCount, ledStatus, type Observations } from ".
 import { codeFinding } from "../../../core/doctor/shards.ts";
 import { backupFindings } from "../../../core/doctor/store-backups.ts";
 import { observedSuperNodes } from "../../../core/doctor/supernodes.ts";
-import { spareOf } from "../../../core/register/redundancy.ts";
+import { toleranceOf } from "../../../core/register/tolerance.ts";
 import { formatNodeState, type NodeRow, nodeRow } from "../../../core/views/cluster.ts";
 import { layoutOf } from "../../../core/views/layout-figures.ts";
 import { formatLeader, formatMayFail, formatSuperNodeState, superNodeRows } from "../../../core/views/supernodes.ts";
-import { type Node as MapNode, NodeState } from "../../../core/wire/generated/messages.ts";
+import { formatTolerance } from "../../../core/views/tolerance.ts";
+import { type Node as MapNode, NodeState, type ReplicaSet } from "../../../core/wire/generated/messages.ts";
 import { capital } from "../models/capital.ts";
 import type { Backup, Command, Copy, Mirror, Node, ShownFinding, Status, SuperNode } from "../models/model.ts";
 import { singleNodeFindings, singleNodeHeadline } from "./single-node.ts";
@@ -40,6 +42,8 @@ export function statusOf(examined: Observations): Status {
   const live = answering(observations);
   const { n, w, r, name, sinceMs } = map.policy;
   const incomplete = map.partitions.flatMap((configuration, partition) => (lacksReplicas(map, configuration) ? [partition] : []));
+  // A full DataNode misses writes, as one that is down does.
+  const complete = new Set(map.nodes.flatMap(({ number, full }) => (live.has(number) && !(full && n > 1) ? [number] : [])));
   const isSingle = map.nodes.length === 1 && n === 1;
   const findings = (isSingle ? singleNodeFindings : byCause)(withCodeAdvice(diagnose(observations), observations));
   const said = observedHeadline(observations);
@@ -59,7 +63,7 @@ export function statusOf(examined: Observations): Status {
     headline: withRisk(shownHeadline(isSingle ? singleNodeHeadline(said, live.size > 0) : said, findings), n, backup),
     quorum: { n, w, r, name, sinceMs: sinceMs || null },
     spare: spareCopies(observations, live),
-    partitions: { all: map.partitions.length, short: new Set([...shortOf(map, live), ...incomplete]).size },
+    partitions: { all: map.partitions.length, short: new Set([...shortOf(map, complete), ...incomplete]).size },
     storage: shownStorage(observations),
     stored: status === undefined ? null : { files: status.files, sizeBytes: status.bytes },
     capacity: capacityOf(observations),
@@ -181,7 +185,9 @@ function shownStorage({ map, status }: Observations): Status["storage"] {
 }
 
 function spareCopies({ map, status }: Observations, live: ReadonlySet<NodeNumber>): Status["spare"] {
-  const { nodes, worst } = spareOf(map, live, status?.storage);
+  const tolerance = toleranceOf(map, status, live);
+  const marginOf = ({ nodes, w, r }: ReplicaSet): number => nodes.filter((node) => live.has(node)).length - Math.max(w, r);
+  const [worst] = distinctSets(map).toSorted((a, b) => marginOf(a) - marginOf(b));
   const copies = (worst?.nodes ?? []).map((number): Copy => {
     const answers = live.has(number);
     return {
@@ -191,7 +197,13 @@ function spareCopies({ map, status }: Observations, live: ReadonlySet<NodeNumber
     };
   });
   copies.sort((a, b) => a.state.localeCompare(b.state)); // those that answer first
-  return { nodes, copies, need: Math.max(worst?.w ?? 0, worst?.r ?? 0) };
+  const { reads, writes } = tolerance.disks;
+  return {
+    disks: Math.min(reads, writes),
+    words: formatTolerance(tolerance),
+    copies,
+    need: Math.max(worst?.w ?? 0, worst?.r ?? 0),
+  };
 }
 
 /** Describes the worst consequence that the failure of a DataNode would have. */

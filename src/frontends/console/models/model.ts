@@ -65,8 +65,11 @@ export interface Status {
     readonly risk?: string;
   };
   readonly quorum: Quorum & { readonly name: string; readonly sinceMs: number | null };
-  /** How many more DataNodes may fail in the worst case, and the replicas of the partition with the smallest margin. */
-  readonly spare: { readonly nodes: number; readonly copies: readonly Copy[]; readonly need: number };
+  /**
+   * How many more disks may fail so that reads and writes continue, or -1 if too many have. `words` has all figures, and `copies`
+   * the replicas of the partition with the smallest margin.
+   */
+  readonly spare: { readonly disks: number; readonly words: string; readonly copies: readonly Copy[]; readonly need: number };
   /** Partition counts. `short` counts those with an unavailable replica. */
   readonly partitions: { readonly all: number; readonly short: number };
   /** The erasure code, as in `4+2`, and the progress of encoding. Null if there is no code and no shard. */
@@ -315,6 +318,7 @@ export interface QuorumPreview {
 export interface QuorumEffects {
   readonly readsTolerate: number;
   readonly writesTolerate: number;
+  readonly tolerance: { readonly disks: Readonly<Record<"reads" | "writes" | "loss", number>> };
   readonly diskBytes: number | null;
 }
 

@@ -200,21 +200,16 @@ function Mirrors({ mirrors }: { readonly mirrors: readonly Mirror[] }) {
   );
 }
 
-/** How many more DataNodes can fail before a file becomes unavailable. */
+/** How many more disks can fail before a request fails. */
 function FaultTolerance({ status: { headline, spare, quorum, storage } }: { readonly status: Status }) {
   const isSingleCopy = quorum.n === 1 && storage === null;
-  const isExceeded = spare.copies.filter(({ state }) => state === "current").length < spare.need;
-  const [atLimit, why] = isSingleCopy
-    ? ["No redundancy", "keep a backup of your files"]
-    : isExceeded
-      ? ["Exceeded", "too few nodes are available"]
-      : ["No further failure", "one more would stop reads or writes"];
+  const atLimit = isSingleCopy ? "No redundancy" : spare.disks < 0 ? "Exceeded" : "No further failure";
   return (
     <div>
       <dt>Fault tolerance</dt>
-      <dd class={spare.nodes === 0 && !isSingleCopy && headline.severity !== "note" ? headline.severity : ""}>
-        {spare.nodes === 0 ? atLimit : formatMany(spare.nodes, "node failure")} {!isSingleCopy && <Copies {...spare} />}
-        <small>{spare.nodes === 0 ? why : "all files would stay available"}</small>
+      <dd class={spare.disks <= 0 && !isSingleCopy && headline.severity !== "note" ? headline.severity : ""}>
+        {spare.disks <= 0 ? atLimit : formatMany(spare.disks, "disk failure")} {!isSingleCopy && <Copies {...spare} />}
+        <small>{isSingleCopy ? "keep a backup of your files" : spare.words}</small>
       </dd>
     </div>
   );

@@ -198,6 +198,8 @@ function formatKnown(value: number | null, format: (value: number) => string): s
 const EFFECTS: Readonly<Record<string, (column: Column) => string>> = {
   "Reads tolerate": ({ readsTolerate }) => formatTolerated(readsTolerate),
   "Writes tolerate": ({ writesTolerate }) => formatTolerated(writesTolerate),
+  "Disks that may fail": ({ tolerance: { disks } }) =>
+    `${Math.max(0, disks.reads)} for reads, ${Math.max(0, disks.writes)} for writes, ${Math.max(0, disks.loss)} without loss`,
   "A write is acknowledged with": ({ w }) => formatCopies(w),
   "Estimated write latency": (column) => formatKnown(writeMs(column.times, column), formatDuration),
   "Estimated read latency": (column) => formatKnown(readMs(column.times, column), formatDuration),
