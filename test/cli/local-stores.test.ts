@@ -1,11 +1,9 @@
 import { expect, mock, spyOn, test } from "bun:test";
-import { nothingStartsWithin, refuseToChoose, sayReached, turnToOther } from "../../src/cli/base/local-stores.ts";
-import { QdfsError } from "../../src/core/base/errors.ts";
+import { nothingStartsWithin, refuseToChoose, sayReached } from "../../src/cli/base/local-stores.ts";
 import * as portRanges from "../../src/host/supervisor/port-ranges.ts";
 
 const usual = { address: "127.0.0.1:7000" };
 const other = { address: "127.0.0.1:7250", clusterId: "b", directory: "/srv/b" };
-const stopped = new QdfsError("CLUSTER_UNREACHABLE", "nobody answers", { hint: "start it" });
 const recorder = (quiet = false) => ({ options: { quiet }, warning: mock() });
 
 test.each([
@@ -18,32 +16,17 @@ test.each([
   expect(output.warning).toHaveBeenCalledTimes(count);
 });
 
-test("a command that turns to the other store says so even with -q", () => {
-  const output = recorder(true);
-  expect(turnToOther(output, stopped, { usual, others: [other] }, true)).toBe(other.address);
-  expect(output.warning.mock.calls[0][0]).toContain("127.0.0.1:7250 (/srv/b)");
-});
-
-test.each([
-  ["it is neither status nor doctor", { usual, others: [other] }, false],
-  ["there are several", { usual, others: [other, { address: "127.0.0.1:7500" }] }, true],
-  ["the usual store is starting", { usual: { ...usual, clusterId: "a" }, others: [other] }, true],
-])("a command fails and names the other store if %s", async (_, stores, mayTurn) => {
-  const error = await Promise.try(() => turnToOther(recorder(), stopped, stores, mayTurn)).catch((failure) => failure);
-  expect(error.code).toBe("CLUSTER_UNREACHABLE");
-  expect(error.details.hint).toMatch(/^start it.*--supernode 127.0.0.1:7250/s);
-});
-
 test("the way to a secure store includes one that needs no token", () => {
   const output = recorder();
   sayReached(output, { usual, others: [{ ...other, needsToken: true }] });
   expect(output.warning.mock.calls[0][0]).toContain("QDFS_SERVER_DIR");
 });
 
-test("a command that can cost data does not choose between two stores of one user", () => {
+test("a command that can cost data does not choose between two stores of the caller or of the usual store's user", () => {
   const choose = (first, second) => () =>
-    refuseToChoose({ usual: { ...usual, user: 1, ...first }, others: [{ ...other, user: 1, ...second }] });
+    refuseToChoose({ usual: { ...usual, user: 1, ...first }, others: [{ ...other, user: 1, ...second }] }, 0);
   expect(choose({}, {})).toThrow("names none");
+  expect(choose({}, { user: 0 })).toThrow("names none");
   expect(choose({}, { user: 2 })).not.toThrow();
   expect(choose({}, { isTemporary: true })).not.toThrow();
   expect(choose({ isTemporary: true }, {})).not.toThrow();
@@ -56,5 +39,5 @@ test.each([
   [3_600_000, [], false],
 ])("a command stops waiting after %d ms, with the ports %j reserved: %p", (ms, ports, isHopeless) => {
   using _reserved = spyOn(portRanges, "listReservedPorts").mockReturnValue(ports);
-  expect(nothingStartsWithin(ms)()).toBe(isHopeless);
+  expect(nothingStartsWithin(ms, 7000)()).toBe(isHopeless);
 });

@@ -26,4 +26,10 @@ export const WRITE_GUARD_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/adapters/storage/sqlite/log-frames.ts", MISSING_LOG, [
     ["a mover's copy of an earlier log counts as whole", "if (!headerOf(log).equals(header)) return false;", ""],
   ]),
+  ...disabledGuards("src/host/supervisor/usual-store.ts", "test/host/supervisor/usual-store.test.ts", [
+    ["a command takes the store that has taken the usual port", "if (!(await isReplacedBy(store, found)))", "if (false)"],
+    ["another user's program passes for the usual store", 'agrees("user") ||', "true ||"],
+    ["a store becomes the usual one although that runs", "store.port !== port && (await isRunning(store))", "false"],
+    ["a store on an unmounted disk counts as deleted", "statOf(nearestExisting(directory))?.dev === device", "true"],
+  ]),
 ];

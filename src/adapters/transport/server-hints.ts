@@ -49,7 +49,8 @@ export async function findHttpPort(address: string, signal: AbortSignal): Promis
   }
   if (!answer.startsWith(HTTP)) return undefined;
   if (answer.split(" ")[1] === "415") return { http: address, isPlain: true, isGrpcProxy: true };
-  if (headerIn(answer, OWNER_TOKEN_HEADER) !== undefined) expectTokens();
+  const wanted = headerIn(answer, OWNER_TOKEN_HEADER);
+  if (wanted !== undefined) expectTokens(wanted);
   const [server, location] = [SERVER_HEADER, "location"].map((name) => headerIn(answer, name));
   // A proxy may redirect to a relative address, such as that of a page for signing in.
   if (location === undefined || !URL.canParse(location)) return { http: address, isPlain: true, server };

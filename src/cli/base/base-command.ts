@@ -8,6 +8,7 @@ import type { Client, connect } from "../../client/connect.ts";
 import type { FileAccess } from "../../client/file-access.ts";
 import type { RuleWarning } from "../../client/types.ts";
 import { withTimeout } from "../../core/base/concurrency/timeout.ts";
+import { detailsOf } from "../../core/base/error-details.ts";
 import { codeOf, type ErrorCode, type Exit, isOperatingFailure, QdfsError, withDetails } from "../../core/base/errors.ts";
 import { shellQuote } from "../../core/base/shell.ts";
 import { oneLine } from "../../core/base/text.ts";
@@ -53,10 +54,21 @@ async function isServing(files: FileAccess): Promise<boolean> {
 
 /** The address of this container's server, if it had to leave the default port to another store. */
 async function findChosenAddress(): Promise<string | undefined> {
-  const { QDFS_HEALTH_FILE, QDFS_SERVER_DIR } = process.env;
-  if (!QDFS_HEALTH_FILE || QDFS_SERVER_DIR) return undefined;
+  const { QDFS_HEALTH_FILE } = process.env;
+  if (!QDFS_HEALTH_FILE) return undefined;
   const address = (await import("../../host/supervisor/address-note.ts")).findNotedAddress(QDFS_HEALTH_FILE);
   return address === DEFAULT_SUPERNODE ? undefined : address;
+}
+
+/** The token of the store in the directory that QDFS_SERVER_DIR names, or its address if it is open. */
+async function findStoreIn(directory: string): Promise<string | undefined> {
+  const { findLocalToken } = await import("../../host/supervisor/local-machine.ts");
+  return await findLocalToken().catch(async (error: unknown) => {
+    const isTokenMissing = detailsOf(error, "ACCESS_DENIED").hasNoToken;
+    const address = isTokenMissing ? await (await import("./local-stores.ts")).findOpenStoreIn(directory) : undefined;
+    if (address === undefined) throw error;
+    return address;
+  });
 }
 
 export abstract class QdfsCommand extends Command<CommandContext> {
@@ -84,9 +96,8 @@ export abstract class QdfsCommand extends Command<CommandContext> {
 
 /** A command that talks to a cluster. */
 export abstract class ClientCommand extends QdfsCommand {
-  /** It changes only if the command turns to another store, so that the commands that it suggests go there, too. */
   supernode = Option.String("--supernode", {
-    description: `HOST:PORT[,…] addresses of SuperNodes, or of any DataNodes of the cluster (default: QDFS_SUPERNODE, then the first saved cluster, then this machine's \`qdfs server\`, then ${DEFAULT_SUPERNODE})`,
+    description: `HOST:PORT[,…] addresses of SuperNodes, or of any DataNodes of the cluster (default: QDFS_SUPERNODE, then the first saved cluster, then your usual store on this machine, at first ${DEFAULT_SUPERNODE})`,
   });
   readonly supernodeFile = supernodeFileOption();
   readonly cluster = Option.String("-c,--cluster", {
@@ -105,8 +116,6 @@ export abstract class ClientCommand extends QdfsCommand {
   protected readonly mutates: boolean = false;
   /** True if the command changes the cluster's configuration rather than files. */
   protected readonly changesCluster: boolean = false;
-  /** True if the command shows the other store on this machine when it has no address and the usual store is stopped. */
-  protected readonly turnsToOtherStore: boolean = false;
   /** True if the command reports an outage, so that --wait does not make it wait for DataNodes. */
   protected readonly reportsOutage: boolean = false;
   /** True if the command may refuse a path that names no cluster. It calls `announceUnnamed` once it has accepted the path. */
@@ -121,8 +130,9 @@ export abstract class ClientCommand extends QdfsCommand {
   #localServer: string | undefined;
   /** Why that token cannot be read. It is thrown only when the command needs the default cluster. */
   #localRefusal: unknown;
-  /** True if nothing selects a cluster, until the command has reached one. */
-  #lacksAddress = false;
+  /** The port of the usual store. It is set if nothing selects a cluster, until the command has reached one. */
+  #usualPort: number | undefined;
+  #hasReached = false;
   #namedPaths: NamedPaths | undefined;
   #output: Output | undefined;
   /** The reasons for waiting that the user has been told. */
@@ -189,21 +199,31 @@ export abstract class ClientCommand extends QdfsCommand {
     if (id !== otherId) throw new QdfsError("BAD_USAGE", `${subject}, which is not ${name}`, { hint });
   }
 
-  /** Returns whether it has found a `qdfs server` whose token or address was not known yet. */
+  /** Returns whether it has found a store whose token or address was not known yet. */
   async #lookForLocalServer(): Promise<boolean> {
-    const { QDFS_SUPERNODE, QDFS_SUPERNODE_FILE } = process.env;
-    if (this.supernode || QDFS_SUPERNODE || QDFS_SUPERNODE_FILE || this.#localServer || !this.#hasNoSavedCluster()) return false;
+    const { QDFS_SUPERNODE, QDFS_SUPERNODE_FILE, QDFS_SERVER_DIR } = process.env;
+    if (this.supernode || QDFS_SUPERNODE || QDFS_SUPERNODE_FILE || this.#hasReached || !this.#hasNoSavedCluster()) return false;
+    const before = this.#localServer;
     try {
-      const chosen = await findChosenAddress();
-      this.#lacksAddress = chosen === undefined && !process.env.QDFS_SERVER_DIR;
-      const { findLocalToken } = await import("../../host/supervisor/local-machine.ts");
-      this.#localServer = (await findLocalToken(parseAddress(chosen ?? DEFAULT_SUPERNODE).port)) ?? chosen;
+      this.#localServer = QDFS_SERVER_DIR ? await findStoreIn(QDFS_SERVER_DIR) : await this.#findUnnamedStore();
       this.#localRefusal = undefined;
-      return this.#localServer !== undefined;
+      return this.#localServer !== before;
     } catch (error) {
       this.#localRefusal = error;
       return codeOf(error) === "CLUSTER_UNREACHABLE";
     }
+  }
+
+  async #findUnnamedStore(): Promise<string> {
+    const [chosen, { findLocalToken }, { findUsualPort }] = await Promise.all([
+      findChosenAddress(),
+      import("../../host/supervisor/local-machine.ts"),
+      import("../../host/supervisor/usual-store.ts"),
+    ]);
+    const port = chosen === undefined ? await findUsualPort() : parseAddress(chosen).port;
+    this.#usualPort = chosen === undefined ? port : undefined;
+    const explain = async (error: unknown) => await (await import("./local-stores.ts")).failBesideOthers(error, port);
+    return (await findLocalToken(port).catch(explain)) ?? `127.0.0.1:${port}`;
   }
 
   #hasNoSavedCluster(): boolean {
@@ -220,6 +240,16 @@ export abstract class ClientCommand extends QdfsCommand {
    */
   addresses(cluster = this.cluster): readonly string[] {
     return this.#addressesOf(cluster);
+  }
+
+  /**
+   * Like `addresses`, for a server or a child process that connects by itself. It can then reach only the usual store.
+   * @throws QdfsError as `addresses`; CLUSTER_UNREACHABLE
+   */
+  async addressesToPassOn(): Promise<readonly string[]> {
+    const [addresses, port] = [this.addresses(), this.#usualPort];
+    if (port !== undefined) await (await import("./local-stores.ts")).holdToUsual(port, addresses);
+    return addresses;
   }
 
   #addressesOf(cluster: string | undefined): readonly string[] {
@@ -249,38 +279,40 @@ export abstract class ClientCommand extends QdfsCommand {
    * @throws QdfsError BAD_USAGE, CLUSTER_UNREACHABLE
    */
   async connectClient(cluster = this.cluster, own: ClientOptions = {}): Promise<Client> {
-    return await this.#amongLocalStores(own.addresses ?? this.addresses(cluster), (addresses) => this.#connectTo(addresses, own));
+    const open = (addresses: readonly string[]) => this.#connectTo(addresses, own);
+    return await this.#amongLocalStores(own.addresses ?? this.addresses(cluster), open, ({ map }) => map.clusterId);
   }
 
-  /** Connects with `open`. If the user has selected no cluster, this also points out the other stores on this machine. */
+  /** Connects with `open`. If the user has selected no cluster, this accepts only the usual store, and points out the others. */
   async #amongLocalStores<Files extends FileAccess>(
     addresses: readonly string[],
     open: (addresses: readonly string[]) => Promise<Files>,
+    clusterOf?: (files: Files) => string,
   ): Promise<Files> {
-    const output = this.#output;
-    const isUsual = this.#lacksAddress && addresses.join() === parseAddresses(this.#localServer ?? DEFAULT_SUPERNODE).join();
-    if (!isUsual || output === undefined) return await open(addresses);
-    const { findLocalStores, refuseToChoose, sayReached, turnToOther } = await import("./local-stores.ts");
-    const [[opened], stores] = await Promise.all([Promise.allSettled([open(addresses)]), findLocalStores(this.timeoutMs())]);
-    if (opened.status === "rejected") {
-      // With --wait, the usual store is expected to start.
-      this.supernode = turnToOther(output, opened.reason, stores, this.turnsToOtherStore && this.wait === undefined);
-      return await open([this.supernode]);
-    }
+    const [output, port, timeoutMs] = [this.#output, this.#usualPort, this.timeoutMs()];
+    const isUsual = addresses.join() === parseAddresses(this.#localServer ?? DEFAULT_SUPERNODE).join();
+    if (!isUsual || port === undefined || output === undefined) return await open(addresses);
+    const { failBesideOthers, findLocalStores, holdToUsual, refuseToChoose, sayReached } = await import("./local-stores.ts");
+    const [files, stores] = await Promise.all([
+      open(addresses).catch((error: unknown) => failBesideOthers(error, port, timeoutMs)),
+      findLocalStores(port, timeoutMs),
+    ]);
     try {
       // The usual store may have started while the connection waited for it, so this looks again.
-      if (this.needsNamedStore && stores.others.length > 0) refuseToChoose(await findLocalStores(this.timeoutMs()));
+      if (this.needsNamedStore && stores.others.length > 0) refuseToChoose(await findLocalStores(port, timeoutMs));
+      await holdToUsual(port, addresses, clusterOf?.(files));
     } catch (error) {
-      await opened.value.close();
+      await files.close();
       throw error;
     }
-    this.#lacksAddress = false;
+    [this.#usualPort, this.#hasReached] = [undefined, true];
     sayReached(output, stores);
-    return opened.value;
+    return files;
   }
 
   async #connectTo(addresses: readonly string[], own: ClientOptions): Promise<Client> {
-    const isHopeless = this.#lacksAddress ? (await import("./local-stores.ts")).nothingStartsWithin(ABSENT_MS) : undefined;
+    const port = this.#usualPort;
+    const isHopeless = port === undefined ? undefined : (await import("./local-stores.ts")).nothingStartsWithin(ABSENT_MS, port);
     const options: ClientOptions = {
       addresses,
       onWaiting: (reason, map) => {

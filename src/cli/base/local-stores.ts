@@ -1,16 +1,21 @@
-/** Tells the user of a command without an address which of the stores on this machine it has reached. */
+/** Keeps a command without an address on the usual store (host/supervisor/usual-store.ts), and tells its user of the others. */
+import { existsSync, realpathSync } from "node:fs";
+import { pinOwnCluster } from "../../client/cluster/own-cluster.ts";
 import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { detailsOf } from "../../core/base/error-details.ts";
-import { codeOf, ignoreFailure, QdfsError, withDetails } from "../../core/base/errors.ts";
+import { ignoreFailure, QdfsError, withDetails } from "../../core/base/errors.ts";
+import { shellCommand } from "../../core/base/shell.ts";
 import { oneLine } from "../../core/base/text.ts";
 import { SUPERNODE_PORT } from "../../core/base/units.ts";
+import { askForDirectory } from "../../host/supervisor/local-machine.ts";
 import { listReservedPorts, listTemporaryPorts } from "../../host/supervisor/port-ranges.ts";
+import { askPort, clusterInDirectory, localAddress, PROBE_MS, userAt } from "../../host/supervisor/store-probe.ts";
 import { processTimers } from "../../host/supervisor/time-limit.ts";
+import { acceptAsUsual, findStoppedUsual, findUsualPort, usualIsDown } from "../../host/supervisor/usual-store.ts";
+import { usualStoreFile } from "../../host/supervisor/usual-store-file.ts";
+import { PORT_MAX } from "../flags/options.ts";
 import type { Output } from "../output/output.ts";
 import { askMap } from "./ask-map.ts";
-
-/** A store that hangs delays the commands for another store by at most twice this time. */
-const PROBE_MS = 1_000;
 
 export interface LocalStore {
   readonly address: string;
@@ -24,54 +29,57 @@ export interface LocalStore {
 }
 
 export interface LocalStores {
-  /** The store at the default address. */
+  /** The store at the port of the usual one. */
   readonly usual: LocalStore;
   readonly others: readonly LocalStore[];
 }
 
-/** On Linux, this makes no connection unless a server has reserved other ports. It takes at most half of `timeoutMs`. */
-export async function findLocalStores(timeoutMs = Number.POSITIVE_INFINITY): Promise<LocalStores> {
-  const unknown: LocalStore = { address: `127.0.0.1:${SUPERNODE_PORT}` };
-  const ports = listReservedPorts().filter((port) => port !== SUPERNODE_PORT);
+/**
+ * On Linux, this makes no connection unless a server has reserved other ports, or the usual store is not at the default port. It
+ * takes at most half of `timeoutMs`, and at most twice PROBE_MS.
+ */
+export async function findLocalStores(usualPort: number, timeoutMs = Number.POSITIVE_INFINITY): Promise<LocalStores> {
+  const unknown: LocalStore = { address: localAddress(usualPort) };
+  const ports = listStorePorts().filter((port) => port !== usualPort);
   if (ports.length === 0) return { usual: unknown, others: [] };
   const probeMs = Math.min(PROBE_MS, Math.ceil(timeoutMs / 4));
-  const [usual = unknown, ...found] = await Promise.all([SUPERNODE_PORT, ...ports].map((port) => probe(port, probeMs)));
+  const [usual = unknown, ...found] = await Promise.all([usualPort, ...ports].map((port) => probe(port, probeMs)));
   const byCluster = new Map(found.flatMap((store) => (store ? [[store.clusterId ?? store.address, store] as const] : [])));
   byCluster.delete(usual.clusterId ?? "");
   return { usual, others: [...byCluster.values()] };
 }
 
-/** Returns a test for whether this time has passed without a store at the default address, which reserves its ports first. */
-export function nothingStartsWithin(ms: number): () => boolean {
+/** A SuperNode that was started by hand reserves nothing. */
+function listStorePorts(): readonly number[] {
+  return [...new Set([SUPERNODE_PORT, ...listReservedPorts()])];
+}
+
+/** Returns a test for whether this time has passed without a store at this port. A store reserves its ports first. */
+export function nothingStartsWithin(ms: number, port: number): () => boolean {
   const endMs = performance.now() + ms;
-  return () => performance.now() >= endMs && !listReservedPorts().includes(SUPERNODE_PORT);
+  return () => performance.now() >= endMs && !listReservedPorts().includes(port);
 }
 
 async function probe(port: number, timeoutMs: number): Promise<LocalStore | undefined> {
-  const address = `127.0.0.1:${port}`;
-  const [{ findHttpPort }, { userOfListener }, { realRuntime }] = await Promise.all([
-    import("../../adapters/transport/server-hints.ts"),
-    import("../../adapters/transport/owner/socket-users.ts"),
-    import("../../adapters/runtime/runtime.ts"),
-  ]);
-  const known = {
-    address,
-    user: userOfListener({ address: "127.0.0.1", port }),
-    isTemporary: listTemporaryPorts().includes(port),
-  };
-  const signal = AbortSignal.timeout(timeoutMs);
-  const { clusterId, isPlain } = (await findHttpPort(address, signal).catch(() => undefined)) ?? {};
+  const address = localAddress(port);
+  const { clusterId, needsToken, isSilent } = await askPort(port, timeoutMs);
   // Only on Linux does a reservation show that a silent port belongs to qdfs.
-  if (clusterId === undefined) return signal.aborted && process.platform === "linux" ? known : undefined;
-  if (!isPlain) return { ...known, clusterId, needsToken: true };
+  if (clusterId === undefined && !(isSilent && process.platform === "linux")) return undefined;
+  const known = { address, user: await userAt(port), isTemporary: listTemporaryPorts().includes(port) };
+  if (clusterId === undefined) return known;
+  if (needsToken) return { ...known, clusterId, needsToken };
+  const { realRuntime } = await import("../../adapters/runtime/runtime.ts");
   const reply = await withTimeout(processTimers, timeoutMs, askMap(realRuntime("quiet"), address).catch(ignoreFailure));
   const isTemporary = known.isTemporary || reply?.launch?.storeCommand === "temp";
   return { ...known, clusterId, directory: reply?.launch?.storeData, isTemporary };
 }
 
-/** For a command that can cost data in the wrong store. @throws QdfsError BAD_USAGE: the usual store's user runs several */
-export function refuseToChoose({ usual, others }: LocalStores): void {
-  const stores = [usual, ...others].filter(({ user, isTemporary }) => user === usual.user && !isTemporary);
+/**
+ * For a command that can cost data in the wrong store.
+ * @throws QdfsError BAD_USAGE: the caller and the usual store's user together run several
+ */
+export function refuseToChoose({ usual, others }: LocalStores, caller = process.geteuid?.()): void {
+  const stores = [usual, ...others].filter(({ user, isTemporary }) => (user === usual.user || user === caller) && !isTemporary);
   if (stores.length < 2) return;
   throw new QdfsError(
     "BAD_USAGE",
@@ -93,21 +101,81 @@ export function sayReached(output: Output, { usual, others }: LocalStores): void
 }
 
 /**
- * Handles a failed connection to the usual store. If the command `mayTurn`, no server of that store answers, and exactly one
- * other store runs, this warns and returns its address. Otherwise it throws `error`, with a hint that names the other stores.
+ * Call this before using what answers at the usual store's port. From then on, this process and its children accept only that
+ * cluster at these addresses. Without the ID that was `found` there, the port is asked.
+ * @throws QdfsError CLUSTER_UNREACHABLE: another store answers there
  */
-export function turnToOther(output: Output, error: unknown, { usual, others }: LocalStores, mayTurn: boolean): string {
-  const [other, second] = others;
-  const isStopped = codeOf(error) === "CLUSTER_UNREACHABLE";
-  if (other === undefined || !(isStopped || codeOf(error) === "ACCESS_DENIED")) throw error;
-  if (!mayTurn || !isStopped || usual.clusterId !== undefined || second !== undefined || other.needsToken)
-    throw withDetails(error, { hint: [detailsOf(error).hint, howToReach(others)].filter(Boolean).join(".\n  ") });
-  output.warning(
-    `warning: no store answers at ${usual.address}, so this command shows ${describe(other)}. ` +
-      `Other commands need --supernode ${other.address}`,
-    { reached: other.address, unreachable: usual.address },
-  );
-  return other.address;
+export async function holdToUsual(port: number, addresses: readonly string[], found?: string): Promise<void> {
+  const clusterId = found ?? (await askPort(port)).clusterId;
+  const findDirectory = async () => (await probe(port, PROBE_MS))?.directory || (await askForDirectory(port));
+  if (clusterId !== undefined)
+    await acceptAsUsual(port, clusterId, findDirectory).catch((error: unknown) => failBesideOthers(error, port));
+  const meant = clusterId ?? (await findStoppedUsual())?.clusterId;
+  if (meant !== undefined) pinOwnCluster(meant, addresses);
+}
+
+/** The address for a server that is given none, and that connects by itself. @throws as holdToUsual */
+export async function usualAddresses(): Promise<readonly string[]> {
+  const port = await findUsualPort();
+  const addresses = [localAddress(port)];
+  await holdToUsual(port, addresses);
+  return addresses;
+}
+
+/** For a command that cannot tell which store answers it. @throws QdfsError CLUSTER_UNREACHABLE: only other stores run */
+export async function refuseOtherStores(): Promise<void> {
+  const port = await findUsualPort();
+  await holdToUsual(port, []);
+  const stopped = await findStoppedUsual();
+  if (stopped !== undefined && (await findLocalStores(port)).others.length > 0)
+    await failBesideOthers(usualIsDown(stopped), port);
+}
+
+/** Throws the failure of a connection to the usual store. If other stores run, the error says how to choose one of them. */
+export async function failBesideOthers(error: unknown, port: number, timeoutMs?: number): Promise<never> {
+  if (!(error instanceof QdfsError) || !["CLUSTER_UNREACHABLE", "ACCESS_DENIED"].includes(error.code)) throw error;
+  const { usual, others } = await findLocalStores(port, timeoutMs);
+  const atPort = usual.clusterId === undefined ? await probe(port, Math.min(PROBE_MS, timeoutMs ?? PROBE_MS)) : usual;
+  const stopped = atPort !== undefined || others.length > 0 ? await findStoppedUsual() : undefined;
+  const running = stopped !== undefined && atPort !== undefined ? [atPort, ...others] : others;
+  if (running.length === 0) throw error;
+  const failure = stopped === undefined ? error : usualIsDown(stopped);
+  const hints = [detailsOf(failure).hint, howToReach(running), stopped && howToSwitch(running)];
+  throw withDetails(failure, { hint: hints.filter(Boolean).join(".\n  ") });
+}
+
+/**
+ * The address of the open store in this directory, which has no token that would name it. Undefined if there is no such store.
+ * @throws QdfsError CLUSTER_UNREACHABLE: another store has its port
+ */
+export async function findOpenStoreIn(directory: string): Promise<string | undefined> {
+  const clusterId = await clusterInDirectory(directory);
+  if (!clusterId) return undefined;
+  const { clusterRootOf, readChosenPort } = await import("../../host/supervisor/up-directory.ts");
+  const own = readChosenPort(clusterRootOf(directory), PORT_MAX) ?? SUPERNODE_PORT;
+  const ports = [...new Set([own, ...listStorePorts()])];
+  const found = await Promise.all(ports.map((port) => probe(port, PROBE_MS)));
+  // A copy of the directory has the same cluster ID.
+  const copies = found.filter((store) => store?.clusterId === clusterId);
+  const store = copies.find((one) => isSameDirectory(one?.directory, clusterRootOf(directory)) ?? true);
+  if (store?.needsToken) return undefined;
+  if (store === undefined && found[0] !== undefined)
+    throw new QdfsError("CLUSTER_UNREACHABLE", `the store in ${oneLine(directory)} is down`, { hint: "start it again" });
+  const address = store?.address ?? localAddress(own);
+  pinOwnCluster(clusterId, [address]);
+  return address;
+}
+
+/** Undefined if this user cannot tell. */
+function isSameDirectory(a: string | undefined, b: string): boolean | undefined {
+  return a !== undefined && existsSync(a) ? realpathSync(a) === realpathSync(b) : undefined;
+}
+
+function howToSwitch(running: readonly LocalStore[]): string {
+  const usual = localAddress(SUPERNODE_PORT);
+  return running.some(({ address }) => address === usual)
+    ? `To make the store at ${usual} your usual one, run: ${shellCommand`rm ${usualStoreFile()}`}`
+    : "To make another store your usual one, restart it now, or save its address or token with `qdfs cluster add`";
 }
 
 function describe({ address, directory }: LocalStore): string {

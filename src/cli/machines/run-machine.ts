@@ -212,6 +212,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   const { secretsFile } = flags;
   const store: Store = {
     servers: machine,
+    place: { port, directories: own.directories },
     wanted,
     loadFront: async () => ({ runtime, front }),
     takeover,

@@ -24,14 +24,15 @@ const SAID_BYTES_MAX = 64 * 1024;
 type MountFlags = Readonly<Record<(typeof PASSED_ON)[number], string | boolean | undefined>> & {
   readonly directory: string;
   readonly logFile: string | undefined;
-  addresses(): readonly string[];
+  addressesToPassOn(): Promise<readonly string[]>;
 };
 
 export async function startInBackground(output: Output, settings: MountSettings, flags: MountFlags): Promise<Exit> {
   const point = await prepareMountPoint(output, settings);
   const log = requireOutside(point, flags.logFile ?? defaultLogFile(), "--log-file");
+  const addresses = await flags.addressesToPassOn();
   // Pass the token in the environment, because other users of the machine can see arguments.
-  const env = { ...process.env, QDFS_SUPERNODE: flags.addresses().join(), QDFS_SUPERNODE_FILE: undefined, [LOG_ENV]: log };
+  const env = { ...process.env, QDFS_SUPERNODE: addresses.join(), QDFS_SUPERNODE_FILE: undefined, [LOG_ENV]: log };
   const passedOn = asFlags({ ...Object.fromEntries(PASSED_ON.map((field) => [field, flags[field]])), fsname: settings.source });
   const descriptor = openLog(log);
   const loggedBytes = fstatSync(descriptor).size;

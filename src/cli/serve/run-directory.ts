@@ -115,6 +115,7 @@ function storeIn(dataDir: string, options: UpOptions, output: Output, noteHealth
   };
   return {
     servers,
+    place: { port, directories: [dataDir], isTemporary: temporary },
     wanted,
     loadFront,
     takeover,

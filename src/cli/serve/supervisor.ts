@@ -16,6 +16,7 @@ import type { Runtime } from "../../core/ports.ts";
 import type { CopyHooks } from "../../host/minio/volume.ts";
 import type { Servers } from "../../host/supervisor/servers.ts";
 import { settlesWithin } from "../../host/supervisor/time-limit.ts";
+import { noteStart, type StartingStore } from "../../host/supervisor/usual-store.ts";
 import { stopSignal } from "../process/signals.ts";
 import type { Front } from "./front.ts";
 import type { MinioTakeover } from "./minio-takeover.ts";
@@ -28,6 +29,7 @@ import type { UpMirror } from "./up-mirror.ts";
 /** What run-directory.ts and machines/run-machine.ts make of the flags. */
 export interface Store {
   readonly servers: Servers;
+  readonly place: StartingStore;
   readonly wanted: WantedFront | undefined;
   /** Called when the servers run, so that loading the gateway's code does not delay them. */
   loadFront(): Promise<{ readonly runtime: Runtime; readonly front: Front | undefined }>;
@@ -48,6 +50,7 @@ export interface Store {
 /** Runs the store until a signal comes, and returns when all of it has stopped. */
 export async function supervise(store: Store): Promise<Exit> {
   const { servers, wanted, takeover, mirror, backup, report } = store;
+  const noteCluster = await noteStart(store.place);
   const stopped = stopSignal(() => servers.kill());
   const stopping = new AbortController();
   const { signal } = stopping;
@@ -58,6 +61,7 @@ export async function supervise(store: Store): Promise<Exit> {
 
   const serve = async (): Promise<void> => {
     await servers.opened;
+    await noteCluster(servers.serving[0]?.clusterId);
     const loaded = await store.loadFront();
     front = loaded.front;
     const cluster = (): StartedCluster => ({ address: servers.address, front: wanted, runtime: loaded.runtime, signal });

@@ -34,8 +34,8 @@ const COMMON = {
 const S3_REFUSAL = { status: "number", s3Code: "string" } as const satisfies Fields;
 
 const BY_CODE = {
-  // An open store belongs to another user of this machine.
-  ACCESS_DENIED: { isOtherUser: "boolean" },
+  // An open store belongs to another user of this machine. `hasNoToken`: a data directory was read, and holds no token.
+  ACCESS_DENIED: { isOtherUser: "boolean", hasNoToken: "boolean" },
   // A version has too many extents, a file would be too large, or a directory has too many entries to be moved.
   BAD_USAGE: { extents: "number", sizeBytesMax: "number", entries: "number" },
   // `archived`: the version is in a register of its own. `kept`: the numbers of the versions that the file still has.

@@ -54,7 +54,11 @@ async function credentialsIn(answer: LocalAnswer): Promise<MachineRecord | strin
     import("./up-directory.ts"),
   ]);
   let why = `${paths[0]} has no token that this user can read`;
-  let advice = "run the command as root or as the owner of the data directories";
+  let advice =
+    process.geteuid?.() === 0
+      ? "set QDFS_SERVER_DIR to a data directory of the store, as this command sees it"
+      : "run the command as root or as the owner of the data directories";
+  let hasNoToken = true;
   for (const root of paths.map(clusterRootOf)) {
     try {
       const found = readMachineRecord(root, "recorded") ?? (await readOwnToken(root));
@@ -62,12 +66,13 @@ async function credentialsIn(answer: LocalAnswer): Promise<MachineRecord | strin
     } catch (error) {
       if (!(error instanceof QdfsError)) throw error;
       why = error.message;
+      hasNoToken = false;
       if (error.code === "WRONG_KEY") advice = "give the command the same encryption key as the server";
     }
   }
   if (onlyDisk !== undefined) throw unavailable({ problems, onlyDisk });
   const hint = `${advice}, or log in with a token: qdfs login`;
-  throw new QdfsError("ACCESS_DENIED", `the cluster on this machine needs a token (${why})`, { hint });
+  throw new QdfsError("ACCESS_DENIED", `the cluster on this machine needs a token (${why})`, { hint, hasNoToken });
 }
 
 function unavailable({ problems, onlyDisk }: Omit<LocalAnswer, "directories">): QdfsError {
@@ -101,6 +106,12 @@ export async function findLocalToken(port = DEFAULT_PORT): Promise<string | unde
   const { dataNodeAddress } = await import("./machines/disk-plan.ts");
   const machine = { name: record.name, port: parseAddress(first).port };
   return [record.token, ...Object.values(record.slots).map((slot) => dataNodeAddress(machine, slot))].join(",");
+}
+
+/** A data directory of the store with this port, if that is secure or has a list. */
+export async function askForDirectory(port: number): Promise<string | undefined> {
+  const answer = await askForDirectories(port);
+  return answer?.tokenIn ?? answer?.directories[0];
 }
 
 /** What is wrong with the directory of the `qdfs server DIR` or `qdfs up` whose SuperNode has this port. */

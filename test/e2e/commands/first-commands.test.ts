@@ -211,14 +211,15 @@ test.if(canRun && LONG)("a terminal is told to export an address only if that is
   expect(servers.match(/QDFS_SUPERNODE=\S+/g)).toEqual(["QDFS_SUPERNODE=127.0.0.1:7300"]);
 });
 
-test.if(canRun && LONG)("commands name the store that they reach, and only status and doctor turn to another", async () => {
-  await typed(`
+test.if(canRun && LONG)(
+  "commands name the store that they reach, and none turns to another while the usual one is down",
+  async () => {
+    await typed(`
     start qdfs up --nodes 1 --no-s3 --no-console --data qdfs-data/usual
     usual=$!
     echo a | qdfs put - /a --wait 2m 2>said
     exits 1 grep -e --supernode said
-    # Two DataNodes with a single copy give doctor a command to suggest.
-    start qdfs up --port 7250 --nodes 2 --quorum n=1 --no-s3 --no-console --data qdfs-data/other
+    start qdfs up --port 7250 --nodes 1 --no-s3 --no-console --data qdfs-data/other
     echo b | qdfs put - /a --supernode 127.0.0.1:7250 --wait 2m 2>said
     exits 1 grep "Another store" said
     test "$(qdfs cat /a 2>said)" = a
@@ -228,13 +229,31 @@ test.if(canRun && LONG)("commands name the store that they reach, and only statu
     qdfs purge / --dry-run
     qdfs purge / --supernode 127.0.0.1:7000
     kill $usual; wait $usual || true
-    qdfs status 2>said
-    grep "shows the store at 127.0.0.1:7250" said
-    qdfs doctor | tee said
-    grep "qdfs --supernode 127.0.0.1:7250" said
-    if qdfs put said 2>failed; then exit 1; fi
-    grep -e "--supernode 127.0.0.1:7250" failed`);
-});
+    for words in status doctor health "put said" "cat --grpc /a"; do
+      exits 5 qdfs $words 2>failed
+      grep "usual store, at 127.0.0.1:7000" failed
+      grep -e "--supernode 127.0.0.1:7250" failed
+    done
+    test "$(QDFS_SERVER_DIR=qdfs-data/other qdfs cat /a)" = b
+    exits 5 env QDFS_SERVER_DIR=qdfs-data/usual qdfs cat /a
+
+    # Somebody else's store takes the port.
+    mkdir point
+    start env HOME="$PWD/elsewhere" qdfs up --nodes 1 --no-s3 --no-console --data qdfs-data/third
+    third=$!
+    echo c | qdfs put - /a --supernode 127.0.0.1:7000 --wait 2m
+    for words in "cat /a" "cat --grpc /a" "s3 --port 0" "console --port 0" "mount / point --background"; do
+      exits 5 qdfs $words 2>failed
+      grep "usual store, at 127.0.0.1:7000" failed
+    done
+    exits 5 env QDFS_SERVER_DIR=qdfs-data/usual qdfs cat --grpc /a
+    kill $third; wait $third || true
+
+    start qdfs up --port 7500 --nodes 1 --no-s3 --no-console --data qdfs-data/fourth
+    echo d | qdfs put - /a --wait 2m
+    test "$(qdfs cat /a --supernode 127.0.0.1:7500)" = d`);
+  },
+);
 
 test.if(canRun && LONG)("two servers that differ only in --address start together, and keep their ports", async () => {
   const { servers } = await typed(`

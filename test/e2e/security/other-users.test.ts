@@ -1,7 +1,7 @@
 /** An open store belongs to the user who runs it. These tests run stores and commands as several users, so they need root. */
 import { describe, expect, test } from "bun:test";
 import { randomInt } from "node:crypto";
-import { chmodSync, chownSync, copyFileSync, mkdirSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { chmodSync, chownSync, copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { freePorts } from "../../support/free-ports.ts";
 import { builtBinary, bytesOf, scratch, until } from "../../support/harness.ts";
@@ -261,6 +261,9 @@ describe.if(CAN_RUN)("a token closes the store", () => {
     await machine.up([], sandboxed);
     expect((await open(content, { cookie })).status).toBe(401);
     for (const uid of [machine.owner, 0]) await machine.expectReadable(uid);
+    // A service has a temporary directory of its own, which root does not see.
+    rmSync(join(machine.top, `qdfs-tokens-${machine.owner}`), { recursive: true });
+    await machine.expectReadable(0);
     const reading = `const { connect } = await import("${join(import.meta.dir, "../../../src/library.ts")}");
       const client = await connect({ addresses: ["localhost:${machine.port}"] });
       console.log((await client.stat("/payroll/salaries.txt")).path);

@@ -49,7 +49,7 @@ test("a machine that is not a member yet is worth waiting for, and an unreadable
 test("a user who lacks the encryption key is told so, and is not told to become root", async () => {
   const [root, current] = [newDirectory(), join(newDirectory(), "key")];
   const hint = async () => (await find(redirect("https", "sn-1"), [root], "details"))[0].hint;
-  expect(await hint()).toStartWith("run the command as root");
+  expect(await hint()).toStartWith(process.geteuid() === 0 ? "set QDFS_SERVER_DIR" : "run the command as root");
   writeFileSync(current, Buffer.alloc(32, 1));
   writeMachineRecord(root, RECORD, { current });
   writeFileSync(current, Buffer.alloc(32, 2));

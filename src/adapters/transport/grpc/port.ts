@@ -8,7 +8,7 @@ import type { Gate } from "../../../core/ports.ts";
 import { CLUSTER_HEADER, NO_CLUSTER } from "../cluster-header.ts";
 import { peekingServer, TLS } from "../first-bytes.ts";
 import type { Owner } from "../owner/owner.ts";
-import { OWNER_TOKEN_HEADER } from "../owner/tokens.ts";
+import { describeWanted, OWNER_TOKEN_HEADER } from "../owner/tokens.ts";
 import { CA_HEADER, SERVER_HEADER } from "../server-hints.ts";
 
 /** The first bytes of each HTTP/2 connection (RFC 9113 section 3.4). No HTTP/1 request begins like this. */
@@ -88,7 +88,7 @@ function redirect(request: string, http: string, clusterId: string, { gate, owne
   const target = /^\S+ (\/\S*) HTTP\/1/.exec(request)?.[1] ?? "/";
   const named = /\r\nhost:[ \t]*([^\s/]+?)(?::\d+)?[ \t]*\r\n/i.exec(request)?.[1] ?? "localhost";
   const location = `${gate && !gate.isMixed ? "https" : "http"}://${http.startsWith(":") ? named : ""}${http}${target}`;
-  const token = owner?.wantsToken ? `${OWNER_TOKEN_HEADER}: wanted\r\n` : "";
+  const token = owner?.wantsToken ? `${OWNER_TOKEN_HEADER}: ${describeWanted()}\r\n` : "";
   const server = `${CLUSTER_HEADER}: ${clusterId}\r\n${token}${gate ? identityHeaders(gate) : ""}`;
   return `HTTP/1.1 307 Temporary Redirect\r\nlocation: ${location}\r\n${server}content-length: 0\r\nconnection: close\r\n\r\n`;
 }

@@ -20,7 +20,7 @@ import { listenFailure } from "../listen-failure.ts";
 import { cookieToken, enterWithLink } from "../owner/link.ts";
 import { isOwnClient, isOwnSocket, type Owner } from "../owner/owner.ts";
 import type { Endpoint } from "../owner/socket-users.ts";
-import { OWNER_TOKEN_HEADER } from "../owner/tokens.ts";
+import { describeWanted, OWNER_TOKEN_HEADER } from "../owner/tokens.ts";
 import { INTRODUCTION_TARGET, SERVER_HEADER } from "../server-hints.ts";
 import { SessionHost } from "../session/host.ts";
 import type { ServedSession } from "../session/served-session.ts";
@@ -349,7 +349,10 @@ function answerPublicRead(options: HttpServerOptions, request: Request, pathname
   if (request.method === "GET") return gate ? new Response(SECURE_HINT) : owner && enterWithLink(request, owner, http);
   // These headers tell our clients how to get in (server-hints.ts). For a while after the cluster has become secure, the old
   // listener still gets some of these probes.
-  const headers = { ...(gate && { [SERVER_HEADER]: gate.server }), ...(owner?.wantsToken && { [OWNER_TOKEN_HEADER]: "wanted" }) };
+  const headers = {
+    ...(gate && { [SERVER_HEADER]: gate.server }),
+    ...(owner?.wantsToken && { [OWNER_TOKEN_HEADER]: describeWanted() }),
+  };
   return new Response(null, { headers });
 }
 

@@ -10,12 +10,19 @@ import { isSameSecret } from "../../../core/base/same-secret.ts";
 import { formatAddress, isLoopback, withoutMapping } from "../../../core/base/units.ts";
 import { hostOf } from "../../../core/cluster/map/hosts.ts";
 import type { Gate, Runtime } from "../../../core/ports.ts";
-import { canNameUsers, type Endpoint, userOfClient, userOfListener } from "./socket-users.ts";
+import { canNameUsers, type Endpoint, isInUserNamespace, userOfClient, userOfListener } from "./socket-users.ts";
 import { expectTokens, findToken, OWNER_TOKEN_HEADER, TOKEN_BYTES, writeToken } from "./tokens.ts";
 
 /** The child processes of a store inherit this variable. */
 const OWNER_ONLY_ENV = "QDFS_OWNER_ONLY";
-const WAY_IN = "Use it as that user or as root, or start it with --allow-other, which lets in all users of this machine";
+const OPEN_TO_ALL = "start it with --allow-other, which lets in all users of this machine";
+
+/** It names root only where root cannot have been refused. */
+function wayIn(): string {
+  if (!canNameUsers()) return `Use it as that user, or ${OPEN_TO_ALL}`;
+  if (!isInUserNamespace()) return `Use it as that user or as root, or ${OPEN_TO_ALL}`;
+  return `It runs in a user namespace, where it cannot recognize root. Use it as the user who has started it, or ${OPEN_TO_ALL}`;
+}
 
 function isOwner(uid: number | undefined): boolean {
   return uid === 0 || (uid !== undefined && uid === process.geteuid?.());
@@ -32,7 +39,7 @@ export function isOwnSocket({ remoteAddress = "", remotePort = 0, localAddress =
 }
 
 /** The refusal for another user. `address` is HOST:PORT of the server. */
-export function otherUser(address: string, advice = WAY_IN): QdfsError {
+export function otherUser(address: string, advice = wayIn()): QdfsError {
   const details = { address, isOtherUser: true } satisfies DetailsOf<"ACCESS_DENIED">;
   return new QdfsError("ACCESS_DENIED", `the server at ${address} belongs to another user. ${advice}`, details);
 }
@@ -93,7 +100,7 @@ export class Owner {
     const address = formatAddress(server.address, server.port);
     if (canNameUsers()) throw otherUser(address);
     const ways = `Its owner opens the link that its start has printed, or sends the token from ~/.local/state/qdfs/tokens in the header ${OWNER_TOKEN_HEADER}, as qdfs commands do`;
-    throw otherUser(address, `${WAY_IN}. ${ways}`);
+    throw otherUser(address, `${wayIn()}. ${ways}`);
   }
 }
 

@@ -105,17 +105,23 @@ function openTable(): SocketTable | null {
   }
 }
 
-/** In a user namespace, all users from outside have the overflow uid. A process that has it too cannot tell them apart. */
+function readKernelFile(path: string, absent: string): string {
+  try {
+    return readFileSync(path, "latin1");
+  } catch {
+    return absent;
+  }
+}
+
+/** In a user namespace, all users from outside have the overflow uid, and that includes root. */
+export function isInUserNamespace(): boolean {
+  return !/^\s*0\s+0\s+4294967295\s*$/.test(readKernelFile("/proc/self/uid_map", "0 0 4294967295"));
+}
+
+/** A process that has the overflow uid itself cannot tell its own user from strangers. */
 function looksLikeStrangers(): boolean {
-  const read = (path: string, absent: string): string => {
-    try {
-      return readFileSync(path, "latin1");
-    } catch {
-      return absent;
-    }
-  };
-  if (process.geteuid?.() !== Number(read("/proc/sys/kernel/overflowuid", "65534"))) return false;
-  return !/^\s*0\s+0\s+4294967295\s*$/.test(read("/proc/self/uid_map", ""));
+  if (process.geteuid?.() !== Number(readKernelFile("/proc/sys/kernel/overflowuid", "65534"))) return false;
+  return isInUserNamespace() || readKernelFile("/proc/self/uid_map", "") === "";
 }
 
 function socketTable(): SocketTable | null {

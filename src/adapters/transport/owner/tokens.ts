@@ -16,15 +16,18 @@ import {
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { homeDirectory } from "../../../core/base/home.ts";
 
-/** A request has the token in this header. An answer has the header if its server wants a token. */
+/** A request has the token in this header. An answer has the header if its server wants a token (`describeWanted`). */
 export const OWNER_TOKEN_HEADER = "x-qdfs-owner-token";
 export const TOKEN_BYTES = 16;
 const TOKEN = /^[0-9a-f]{32}$/;
 const LOOPBACK_ADDRESS = /^(?:127\.[\d.]+|\[::1\]):\d+$/;
+const IN_HOME = ".local/state/qdfs/tokens";
+/** How many homes of servers a client remembers. */
+const HOMES_MAX = 16;
 const TEMPORARY_PREFIX = "qdfs-tokens-";
 
 interface Place {
@@ -43,7 +46,7 @@ export interface FoundToken {
 /** A container may have no writable home directory, and macOS deletes old temporary files. So a token is kept in both places. */
 function ownPlaces(): readonly Place[] {
   const uid = process.geteuid?.() ?? 0;
-  const directories = [join(homeDirectory(), ".local/state/qdfs/tokens"), join(tmpdir(), `${TEMPORARY_PREFIX}${uid}`)];
+  const directories = [join(homeDirectory(), IN_HOME), join(tmpdir(), `${TEMPORARY_PREFIX}${uid}`)];
   return directories.map((directory) => ({ directory, uid }));
 }
 
@@ -55,6 +58,25 @@ function placesOfOthers(): readonly Place[] {
   } catch {
     return [];
   }
+}
+
+/** The homes that servers have named. A service may have a temporary directory of its own, which root does not find. */
+const namedHomes = new Set<string>();
+
+function namedPlaces(): readonly Place[] {
+  return [...namedHomes].flatMap((home) => {
+    try {
+      const directory = join(home, IN_HOME);
+      return [{ directory, uid: lstatSync(directory).uid }];
+    } catch {
+      return [];
+    }
+  });
+}
+
+/** The value of OWNER_TOKEN_HEADER in an answer. It tells root in which home the token is. */
+export function describeWanted(): string {
+  return `wanted ${Buffer.from(resolve(homeDirectory())).toString("base64url")}`;
 }
 
 /** Another user may have created the temporary directory first. @throws Error */
@@ -104,9 +126,14 @@ function readToken(place: Place, address: string): readonly FoundToken[] {
 
 let isExpected = false;
 
-/** Notes that a server wants a token. Until then, `findToken` reads no file, so tokens cost nothing where they are not used. */
-export function expectTokens(): void {
+/**
+ * Notes that a server wants a token. Until then, `findToken` reads no file, so tokens cost nothing where they are not used.
+ * `wanted` is what the server has answered. It may name any home, because it gets only a token for its own address from there.
+ */
+export function expectTokens(wanted = ""): void {
   isExpected = true;
+  const [, home] = wanted.split(" ");
+  if (home && process.geteuid?.() === 0 && namedHomes.size < HOMES_MAX) namedHomes.add(Buffer.from(home, "base64url").toString());
 }
 
 /** The token of the server at HOST:PORT, if this user has one. It is read each time, because the server may have restarted. */
@@ -118,7 +145,7 @@ export function findToken(address: string): FoundToken | undefined {
       .filter((one) => LOOPBACK_ADDRESS.test(one))
       .flatMap((one) => places.flatMap((place) => readToken(place, one)))
       .sort((a, b) => b.writtenMs - a.writtenMs)[0];
-  return newestIn(ownPlaces()) ?? newestIn(placesOfOthers());
+  return newestIn([...ownPlaces(), ...namedPlaces()]) ?? newestIn(placesOfOthers());
 }
 
 /** The headers with which the owner's requests to this address get in. */

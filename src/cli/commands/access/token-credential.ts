@@ -42,7 +42,7 @@ export class TokenCredentialCommand extends ClientCommand {
       grant: client.grant,
       nowMs: await client.freshTimeMs(),
     }));
-    const token = tokenIn(this.addresses());
+    const token = tokenIn(await this.addressesToPassOn());
     if (token === undefined || grant === undefined)
       throw new QdfsError("WRONG_STATE", "this cluster lets you in without a token, so gRPC clients need no credential");
     const role = fileRoleOf(grant);

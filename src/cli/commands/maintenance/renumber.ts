@@ -2,11 +2,13 @@ import { Command, Option } from "clipanion";
 import { again, deadline, retry } from "../../../core/base/concurrency/retry.ts";
 import { Exit, isOperatingFailure, QdfsError } from "../../../core/base/errors.ts";
 import { andList } from "../../../core/base/text.ts";
+import { SUPERNODE_PORT } from "../../../core/base/units.ts";
 import { isLeaderless } from "../../../core/cluster/map/supernodes.ts";
 import { machineOf, machinesIn } from "../../../core/cluster/membership/machines.ts";
 import { NodeState } from "../../../core/wire/generated/messages.ts";
 import { findLocalMachine, findLocalToken } from "../../../host/supervisor/local-machine.ts";
 import { QdfsCommand } from "../../base/base-command.ts";
+import { holdToUsual } from "../../base/local-stores.ts";
 import type { Output } from "../../output/output.ts";
 
 const POLL_MS = 500;
@@ -36,6 +38,7 @@ export class RenumberCommand extends QdfsCommand {
     const { dryRun } = this;
     const record = await findLocalMachine();
     if (record === undefined) throw new QdfsError("CLUSTER_UNREACHABLE", "no `qdfs server` with a list runs on this machine");
+    if (!process.env.QDFS_SERVER_DIR) await holdToUsual(SUPERNODE_PORT, [], record.clusterId);
     const { findMovedMachines, formatRenames, reportOf } = await import("../../machines/renumber-machines.ts");
     const { waiting, silent } = await findMovedMachines(record);
     for (const former of Object.keys(waiting))

@@ -41,7 +41,7 @@ export class ConsoleCommand extends ClientCommand {
 
   override async run(output: Output): Promise<Exit> {
     const port = parseCount(this.port, "--port", 0, PORT_MAX);
-    const addresses = this.addresses();
+    const addresses = await this.addressesToPassOn();
     const [{ serveConsole }, runtime] = await Promise.all([
       import("../../../frontends/console/serve.ts"),
       serverRuntime(this, "console"),

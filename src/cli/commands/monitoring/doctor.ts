@@ -52,7 +52,6 @@ export class DoctorCommand extends ClientCommand {
     description: `K compare the replicas of at most this many files (default: ${formatCount(DOCTOR_FILES_DEFAULT)}; 0: none)`,
   });
 
-  protected override readonly turnsToOtherStore = true;
   protected override readonly reportsOutage = true;
 
   override async run(output: Output): Promise<Exit> {

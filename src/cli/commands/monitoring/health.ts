@@ -18,7 +18,7 @@ export class HealthCommand extends QdfsCommand {
 
       A URL without a path is treated as an S3 gateway, which is healthy if every file can be written. Without a scheme, both
       HTTP and HTTPS are tried. Without a URL, the command checks the server that was started with the same QDFS_HEALTH_FILE, or
-      else ${ADDRESS_DEFAULT}.
+      else ${ADDRESS_DEFAULT}. In that case, it fails if your usual store is down while another one runs on this machine.
     `,
     examples: [
       ["The gateway on this machine", "$0 health"],
@@ -29,7 +29,9 @@ export class HealthCommand extends QdfsCommand {
   readonly url = Option.String({ name: "URL", required: false });
 
   override async run(output: Output): Promise<Exit> {
-    const typed = this.url ?? notedAddress() ?? ADDRESS_DEFAULT;
+    const named = this.url ?? notedAddress();
+    if (named === undefined) await (await import("../../base/local-stores.ts")).refuseOtherStores();
+    const typed = named ?? ADDRESS_DEFAULT;
     const urls = (typed.includes("://") ? [typed] : [`http://${typed}`, `https://${typed}`]).map(parseUrl);
     const { statusAt } = await import("../../../adapters/transport/http/health-check.ts");
     const signal = AbortSignal.timeout(ANSWER_MS);

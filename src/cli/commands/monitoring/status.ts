@@ -87,7 +87,6 @@ export class StatusCommand extends ClientCommand {
   readonly watch = watchFlag();
   readonly workers = Option.Boolean("--workers", false, { description: "also show the background workers and their progress" });
 
-  protected override readonly turnsToOtherStore = true;
   protected override readonly reportsOutage = true;
 
   override async run(output: Output): Promise<Exit> {

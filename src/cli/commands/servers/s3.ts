@@ -63,7 +63,7 @@ export class S3Command extends GatewayCommand {
   });
   readonly host = Option.String("--host", HOST_DEFAULT, { description: `HOST address to listen on (default: ${HOST_DEFAULT})` });
   readonly supernode = Option.String("--supernode", {
-    description: `HOST:PORT[,…] addresses of SuperNodes or DataNodes (default: QDFS_SUPERNODE, then the cluster of \`qdfs login\`, then ${DEFAULT_SUPERNODE})`,
+    description: `HOST:PORT[,…] addresses of SuperNodes or DataNodes (default: QDFS_SUPERNODE, then the cluster of \`qdfs login\`, then your usual store on this machine, at first ${DEFAULT_SUPERNODE})`,
   });
   readonly supernodeFile = supernodeFileOption();
   readonly cache = Option.String("--cache", { description: "DIR directory of the read cache (default: no cache)" });
@@ -83,7 +83,8 @@ export class S3Command extends GatewayCommand {
     if (cache !== undefined && group.count > 1)
       throw new QdfsError("BAD_USAGE", "--cache needs --gateways 1, because several gateways cannot share a cache");
     const given = givenSupernode(this);
-    const addresses = given === undefined ? (addressesOf(undefined) ?? [DEFAULT_SUPERNODE]) : parseAddresses(given);
+    const named = given === undefined ? addressesOf(undefined) : parseAddresses(given);
+    const addresses = named ?? (await (await import("../../base/local-stores.ts")).usualAddresses());
     const key = givenKey(this);
     const [{ serveGateways }, runtime] = await Promise.all([import("../../serve/gateway-group.ts"), serverRuntime(this, "s3")]);
     const { drain, ...access } = await serveGateways(
