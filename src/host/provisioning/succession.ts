@@ -94,7 +94,7 @@ function accessGivenBy(record: ProvisionRecord, file: KnownFile | undefined): re
   );
 }
 
-/** Why the file may be another one than its predecessor, as a clause. Two teams may have files of one name that share a bucket. */
+/** Why the file may be another one than its predecessor, as a clause. The files of two teams may share a name. */
 function doubtAbout({ path, stated }: KnownFile, { source, entries }: Declaration): string | undefined {
   const wasStated = among(namesIn(stated));
   const shared = entries.filter(({ kind, name }) => wasStated({ kind, name, field: "absent" })).length;

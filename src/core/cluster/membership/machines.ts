@@ -34,7 +34,7 @@ export function isRemovedDisk({ nodes, gone = [] }: ClusterMap, diskId: string):
   return [...gone, ...nodes.filter((node) => standingOf(node) === Standing.DEAD)].some((one) => one.diskId === diskId);
 }
 
-/** The form of a machine's name in the names of its accounts. A long name ends with a digest, which tells it from similar ones. */
+/** The form of a machine's name in the names of its accounts. A digest tells a long name from similar ones. */
 export function accountLabel(machine: string): string {
   if (machine.length <= LABEL_CHARS_MAX) return truncatedLabel(machine);
   const digest = createHash("sha256").update(machine).digest("hex").slice(0, DIGEST_CHARS);

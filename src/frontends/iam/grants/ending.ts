@@ -23,7 +23,7 @@ type IsDeclared = (kind: string, name: string, field: string, value: unknown) =>
 
 export type Occasion = "deletion" | "creation";
 
-/** Users may be imported before their buckets. Their grants wait this long for a bucket that is not known to have been deleted. */
+/** Users may be imported before their buckets. Their grants wait this long unless the bucket is known to be deleted. */
 const AWAITS_BUCKET_MS = 7 * DAY_MS;
 
 /** The change that ends the grants of `bucket`. Undefined: these users have none. `client` reads the record of provisioning. */

@@ -1,9 +1,9 @@
-/** The ways in which S3 clients, proxies and the deletion of a bucket take access away, and the harmless requests that look alike. */
+/** How S3 clients, proxies and the deletion of a bucket take access away, and the harmless requests that look alike. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { attachGrant } from "../../../../src/frontends/console/access/grant-changes.ts";
 import { createS3Key } from "../../../../src/frontends/iam/users/account.ts";
-import { addUser, attachPolicies, putPolicy } from "../../../../src/frontends/iam/users/changes.ts";
+import { addUser, attachPolicies, putPolicy, setUserEnabled } from "../../../../src/frontends/iam/users/changes.ts";
 import { startProvisioned } from "../../../cli/provisioning/store.ts";
 
 const [PUBLIC, PRIVATE] = ["public-read", "private"].map((acl) => ({ "x-amz-acl": acl }));
@@ -117,4 +117,20 @@ test.concurrent("a grant that a deleted bucket has left opens no new one, and a 
   for (const bucket of ["/reused", "/awaited"]) await store.ok("PUT", bucket);
   expect(await store.status(anna, "GET", "/reused")).toBe(403);
   expect(await store.status(anna, "GET", "/awaited")).toBe(200);
+});
+
+test.concurrent("a change has reached the gateways even if the step after storing it fails", async () => {
+  const failing = () => Promise.reject(new Error("the record cannot be written"));
+  const bert = keyOf("bert");
+  await store.buckets.create("cached", "test", false, { publicRead: true });
+  await store.ok("PUT", "/cached/a", "x");
+  await store.users.change(addUser("bert", bert.secretKey));
+  expect(await store.status(bert, "GET", "/cached/a")).toBe(200);
+  await expect(store.users.store(setUserEnabled("bert", false), failing)).rejects.toThrow("the record");
+  expect(await store.status(bert, "GET", "/cached/a")).toBe(403);
+  expect(await anonymous("/cached/a")).toBe(200);
+  await expect(store.buckets.changeEverywhere("cached", () => ({ publicRead: false }), "test", failing)).rejects.toThrow(
+    "the record",
+  );
+  expect(await anonymous("/cached/a")).toBe(403);
 });
