@@ -11,7 +11,9 @@ export function reportingProgress(target: Target, ignored: string, onProgress: (
     if (!name.startsWith(ignored)) onProgress();
     return result;
   };
-  const methods: Omit<Target, "address"> = {
+  return {
+    address: target.address,
+    isPublic: async () => (await target.isPublic?.()) ?? false,
     create: () => target.create(),
     rules: async () => await target.rules?.(),
     put: async (name, bytes) => done(name, await target.put(name, bytes)),
@@ -20,6 +22,5 @@ export function reportingProgress(target: Target, ignored: string, onProgress: (
     async *list(folder) {
       for await (const file of target.list(folder)) yield done(folder, file);
     },
-  };
-  return Object.assign(Object.create(target), methods);
+  } satisfies Required<Target>;
 }

@@ -63,12 +63,14 @@ export class BackupCommand extends ClientCommand {
     `,
     examples: [
       ["Create a backup and its key", "$0 backup --to /mnt/usb/store --init --backup-key backup.key"],
+      ["Create one without encryption", "$0 backup --to /mnt/usb/plain --init --plain"],
       ["Add a generation, for example every night", "$0 backup --to /mnt/usb/store --backup-key backup.key"],
       ["Back up to a bucket, and keep 90 days", "$0 backup --to s3://backups/store --backup-key backup.key --keep 90d"],
       ["Also keep one generation a month for a year", "$0 backup --to /mnt/usb/store --backup-key backup.key --keep-monthly 12"],
       ["Leave a bucket out from now on", "$0 backup --to /mnt/usb/store --backup-key backup.key --exclude cache"],
       ["Show the generations", "$0 backup --list /mnt/usb/store --backup-key backup.key"],
       ["Read and check a part of the content", "$0 backup --verify /mnt/usb/store --backup-key backup.key --sample 5%"],
+      ["Make room on a full target", "$0 backup --expire /mnt/usb/store --backup-key backup.key --keep 7d"],
       ["Save only the cluster map", "$0 backup --map-only /backups/super.qdfs"],
     ],
   });

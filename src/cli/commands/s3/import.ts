@@ -76,6 +76,7 @@ export class ImportCommand extends WriteCommand {
       ["Copy one directory of a bucket at Amazon", "$0 import --profile work s3://photos/2025/ /photos/2025"],
       ["See what MinIO's directory holds, and what cannot be copied", "$0 import --dry-run /old/minio"],
       ["Copy the content while MinIO still serves", "$0 import --prepare /old/minio"],
+      ["Copy all that can be copied of a stopped MinIO", "$0 import --leave-out /old/minio"],
       ["Fetch the objects that a migration has left out", "$0 import --left-out http://10.0.0.7:9100"],
     ],
   });
