@@ -151,6 +151,8 @@ describe.if(LONG)("the Helm chart", () => {
       const [{ args, env }] = objects.find((one) => one?.kind === "CronJob").spec.jobTemplate.spec.template.spec.containers;
       const { rules } = objects.find((one) => one?.kind === "CronJob").spec.jobTemplate.spec.podFailurePolicy;
       expect(rules).toMatchObject([{ action: "FailJob", onExitCodes: { values: [Exit.NOT_ONE_MOMENT] } }]);
+      // The Job of a dead host never ends.
+      expect(objects.find((one) => one?.kind === "CronJob").spec.concurrencyPolicy).toBe("Allow");
       expect(args).toContainValues(["--to=s3://far/store", "--keep=90d"]);
       expect(env).toContainEqual({ name: "QDFS_BACKUP_CRON", value: "0 3 * * *" });
       expect(env.find(({ name }) => name === "AWS_SECRET_ACCESS_KEY").valueFrom.secretKeyRef.name).toBe("mine");

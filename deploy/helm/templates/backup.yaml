@@ -17,7 +17,9 @@ spec:
   {{- with $backup.timeZone }}
   timeZone: {{ quote . }}
   {{- end }}
-  concurrencyPolicy: Forbid
+  # A Job never ends while its pod is Terminating on a dead host, so it must not hold up later ones. The lock in the target keeps
+  # two runs apart.
+  concurrencyPolicy: Allow
   jobTemplate:
     spec:
       # These retries outlast the 30 minutes for which the lock of a killed pod stays in the target.
