@@ -1,9 +1,9 @@
 /**
  * The only place where an S3 answer depends on the client's library. An entry is justified only if no form of the answer suits
- * all clients. Anybody can send any user agent, so an entry must never affect what a request does or may do.
+ * all clients. Anybody can send any user agent, so an entry must never change what a request does, or let it do more.
  */
 import type { S3Request } from "./request.ts";
-import { asS3Error, S3Error } from "./s3-error.ts";
+import { asS3Error, refused, S3Error } from "./s3-error.ts";
 
 const MINIO_JAVA_8 = /\bminio-java\/[1-8]\./;
 
@@ -30,4 +30,14 @@ export function withReadableCode(request: S3Request, thrown: unknown): unknown {
   if (!isPut || [...query.keys()].some((name) => name !== "x-id") || canRead(request, "invalidRequestOfPut")) return thrown;
   const { code, message, details } = asS3Error(thrown);
   return code === "InvalidRequest" ? new S3Error("InvalidArgument", message, details) : thrown;
+}
+
+/**
+ * MinIO replicates objects with their version IDs, which qdfs refuses. Before it accepts a target, it only asks for the bucket's
+ * versioning, so that request is the one chance to tell the owner.
+ * @throws S3Error NotImplemented
+ */
+export function refuseMinioReplication({ headers }: S3Request): void {
+  if (!/\bminio-replication-target\//.test(headers.get("user-agent") ?? "")) return;
+  throw refused("being a target of MinIO's replication", " Run `qdfs mirror` at the target, which follows the bucket of MinIO.");
 }

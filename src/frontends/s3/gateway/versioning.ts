@@ -4,6 +4,7 @@ import type { VersionId } from "../../../client/objects.ts";
 import type { FileVersion } from "../../../client/types.ts";
 import type { Periods } from "../../../core/cluster/retention/versioning.ts";
 import { idOf, NULL, ownId, statusOf } from "../../buckets/versions.ts";
+import { refuseMinioReplication } from "../../s3-protocol/client-exceptions.ts";
 import { refused, S3Error } from "../../s3-protocol/s3-error.ts";
 import { xml } from "../../s3-protocol/xml.ts";
 import type { Call, S3Response } from "./call.ts";
@@ -32,6 +33,7 @@ export function deletedHeaders(periods: Periods, written: VersionId): Record<str
 }
 
 export async function getVersioning({ buckets, request }: Call): Promise<S3Response> {
+  refuseMinioReplication(request);
   const { versioned } = await buckets.require(request.bucket);
   return { body: xml("VersioningConfiguration", { Status: request.atMs === undefined ? statusOf(versioned) : undefined }) };
 }
