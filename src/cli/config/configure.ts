@@ -45,6 +45,11 @@ export async function configure(
   });
 }
 
+/** The variables of the flags of each server, beginning with this one. Several servers may share their environment. */
+export async function* variablesOfServers(verbs: readonly Verb[], first: string): AsyncIterable<readonly string[]> {
+  for (const server of new Set([first, ...SERVERS])) yield (await settingsFor(verbs, server)).map(({ variable }) => variable);
+}
+
 export function asArguments({ flag, value }: ConfiguredFlag): readonly string[] {
   if (value === true) return [flag];
   if (value === false) return flag.startsWith("--no-") ? [] : [flag.replace("--", "--no-")];

@@ -83,13 +83,21 @@ async function dispatch(argv: readonly string[], flags: readonly string[]): Prom
 async function runServer(verb: Verb, runnable: RunnableCommand, typed: readonly string[]): Promise<Exit> {
   if (verb.name === "server")
     Object.assign(process.env, (await import("../serve/minio-env-file.ts")).readMinioEnvFile(process.env));
-  const { asArguments, configure, withOrigins } = await import("../config/configure.ts");
+  else if (process.env.MINIO_OPTS && ["up", "s3"].includes(verb.name))
+    (await import("../serve/minio-options.ts")).refuseMinioOptions(verb.name, process.env.MINIO_OPTS);
+  const { asArguments, configure, variablesOfServers, withOrigins } = await import("../config/configure.ts");
+  const { checkVariables } = await import("../config/unknown-variables.ts");
   const flags = beforeDashes(arrange(typed, valueFlagsOf(definitionsOf([runnable]))));
   const configured = await configure(VERBS, verb.name, flags, process.env);
   const added = configured.flatMap(asArguments);
   flagsInForce = [...added, ...flagsInForce];
+  const notice = await checkVariables(process.env, variablesOfServers(VERBS, verb.name));
   try {
-    return await run(verb, runnable, [...added, ...typed]);
+    const command = await parse(verb, runnable, [...added, ...typed]);
+    const { ServiceCommand } = await import("../serve/service-command.ts");
+    assert(command instanceof ServiceCommand, "every server is a ServiceCommand");
+    if (notice !== undefined) command.noteAtStart(notice);
+    return await command.execute();
   } catch (error) {
     throw withOrigins(error, configured);
   }

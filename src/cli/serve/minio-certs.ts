@@ -34,19 +34,23 @@ interface HttpsProblem {
 
 /** @throws QdfsError BAD_USAGE, LOCAL_FILE: the settings may ask for HTTPS, but no certificate can be read */
 export function findCertificates(
-  { tlsCert, tlsKey, certsDir, configDir }: CertificateFlags,
-  minio: Pick<MinioSettings, "scheme" | "schemeProblem" | "certsDir">,
+  { tlsCert, tlsKey, certsDir: typedDir, configDir }: CertificateFlags,
+  minio: Pick<MinioSettings, "scheme" | "schemeProblem" | "certsDir" | "optionsCertsDir">,
   home: string,
 ): Certificates {
+  const certsDir = typedDir ?? (configDir === undefined ? minio.optionsCertsDir : undefined);
   const usual = certsDir ?? join(configDir ?? join(home, ".minio"), "certs");
   const bitnami = minio.certsDir ?? (minio.scheme === "https" ? BITNAMI_CERTS : undefined);
-  const all = bitnami === undefined ? [usual] : [usual, bitnami];
+  // A flag may name a directory without a certificate, as the image does for authorities. That must not turn HTTPS off.
+  const all = [...new Set([usual, minio.optionsCertsDir, bitnami])].filter((directory) => directory !== undefined);
   const authoritiesDir = all.map((directory) => join(directory, "CAs")).find(existsSync) ?? join(usual, "CAs");
   if (tlsCert !== undefined || tlsKey !== undefined) return { certificate: { tlsCert, tlsKey }, authoritiesDir, notices: [] };
 
   // A home directory that this user cannot enter, as after `su`, is not a request for TLS.
   const isUsualSearched = (certsDir ?? configDir) !== undefined || existsSync(`${usual}/.`);
-  const searched = all.filter((_, index) => (index === 0 ? isUsualSearched : minio.scheme !== "http"));
+  const searched = all.filter((one, index) =>
+    index === 0 ? isUsualSearched : minio.scheme !== "http" || one === minio.optionsCertsDir,
+  );
   let problem: HttpsProblem | undefined;
   for (const directory of searched) {
     try {

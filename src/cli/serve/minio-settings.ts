@@ -6,6 +6,7 @@ import { messageOf, QdfsError } from "../../core/base/errors.ts";
 import { stripQuotes } from "../../core/base/text.ts";
 import { isVolumeEntry } from "../../core/base/volume-entries.ts";
 import { arnOf } from "../../core/bucket-settings/notification-rules.ts";
+import { isWildcard } from "../../core/cluster/map/hosts.ts";
 import { isBucketName } from "../../frontends/buckets/bucket-name.ts";
 import type { ProviderConfig } from "../../frontends/iam/oidc/config.ts";
 import type { WebhookOptions } from "../../frontends/s3/webhooks/webhook.ts";
@@ -16,6 +17,7 @@ import { parseBucket } from "../flags/bucket-flag.ts";
 import { PORT_MAX } from "../flags/options.ts";
 import { KMS_VARIABLES, type MinioKms, minioKmsOf } from "./minio-encryption.ts";
 import { minioProvidersOf } from "./minio-openid.ts";
+import { parseMinioOptions } from "./minio-options.ts";
 import { parseParity, STORAGE_CLASS_VARIABLE } from "./minio-storage-class.ts";
 import { minioWebhooksOf } from "./minio-webhooks.ts";
 import { isOff, MINIO_KEY_VARIABLES, requireRootAccess, withoutImageDefaults } from "./s3-access.ts";
@@ -36,6 +38,8 @@ const REFUSED: readonly (readonly [RegExp, string])[] = [
   [/^MINIO_WORM$/, "qdfs protects objects from changes with object lock, for each bucket (see docs/guides/buckets.md)"],
   [/^MINIO_AUDIT_/, "qdfs keeps an audit log of its own, in a secure cluster (see docs/operations/monitoring.md#the-audit-log)"],
   [/^MINIO_(DISTRIBUTED|ETCD)_/, "give the URLs of all directories in MINIO_VOLUMES instead (see docs/start/cluster.md)"],
+  [/^MINIO_INTERFACE$/, "qdfs binds to an address, not to a device. Give that in MINIO_ADDRESS"],
+  [/^MINIO_BROWSER_HSTS_SECONDS$/, "the web console sends no Strict-Transport-Security header, but a proxy can add one"],
   [/^MINIO_CONFIG$/, "qdfs does not read MinIO's YAML file. Set the variables instead, or use QDFS_CONFIG"],
 ];
 
@@ -62,6 +66,8 @@ export interface MinioSettings {
   /** Why MINIO_SCHEME is set, but names no scheme. */
   readonly schemeProblem?: string;
   readonly certsDir: string | undefined;
+  /** The directory for certificates that MINIO_OPTS names. */
+  readonly optionsCertsDir?: string | undefined;
   readonly noConsole: boolean;
   readonly publicEndpoint: string | undefined;
   readonly consoleUrl: string | false | undefined;
@@ -95,9 +101,11 @@ export function minioSettingsOf(all: Environment): MinioSettings {
   }
   requireRootAccess(env);
   read("MINIO_API_ROOT_ACCESS", ...MINIO_KEY_VARIABLES.flat().flatMap((name) => [name, `${name}_FILE`]));
-  const address = (name: string, portName: string) => {
-    const port = read(portName);
-    return read(name) ?? (port && `:${port}`);
+  read("MINIO_OPTS");
+  const options = parseMinioOptions(env.MINIO_OPTS);
+  const address = (option: string | undefined, name: string, portName: string) => {
+    const [port, whole] = [read(portName), read(name)];
+    return option ?? whole ?? (port && `:${port}`);
   };
   const buckets = (read("MINIO_DEFAULT_BUCKETS") ?? "").split(/[\s,;]+/).filter(Boolean);
   const malformed: string[] = [];
@@ -114,10 +122,11 @@ export function minioSettingsOf(all: Environment): MinioSettings {
     volumes: read("MINIO_ARGS", "MINIO_VOLUMES", "MINIO_ENDPOINTS")?.match(/\S+/g) ?? undefined,
     dataDir: read("MINIO_DATA_DIR")?.match(/\S+/g) ?? undefined,
     formerVolumes: read("MINIO_VOLUMES", "MINIO_DATA_DIR")?.match(/\S+/g) ?? undefined,
-    address: address("MINIO_ADDRESS", "MINIO_API_PORT_NUMBER"),
-    consoleAddress: address("MINIO_CONSOLE_ADDRESS", "MINIO_CONSOLE_PORT_NUMBER"),
+    address: address(options.address, "MINIO_ADDRESS", "MINIO_API_PORT_NUMBER"),
+    consoleAddress: address(options.consoleAddress, "MINIO_CONSOLE_ADDRESS", "MINIO_CONSOLE_PORT_NUMBER"),
     ...readScheme(env),
     certsDir: read("MINIO_CERTS_DIR"),
+    optionsCertsDir: options.certsDir,
     noConsole: isOff(read("MINIO_BROWSER")),
     publicEndpoint: url("MINIO_SERVER_URL", false)?.origin,
     consoleUrl: !isOff(read("MINIO_BROWSER_REDIRECT")) && url("MINIO_BROWSER_REDIRECT_URL", true)?.href,
@@ -179,6 +188,23 @@ export function parseListenAddress(text: string | undefined, flag: string): { ho
   const [, bracketed, plain, port] = /^(?:\[([\da-f:.]+)\]|([\w.-]*)):(\d{1,5})$/i.exec(stripQuotes(text)) ?? [];
   if (port !== undefined && Number(port) <= PORT_MAX) return { host: bracketed ?? (plain || undefined), port };
   throw new QdfsError("BAD_USAGE", `${flag} takes :PORT or HOST:PORT, as in :9000, not ${JSON.stringify(text)}`);
+}
+
+/**
+ * The address of a flag, or else of MinIO's variables. A variable may restrict the address, but a wildcard in it does not undo
+ * `host`, the value of --host.
+ * @throws QdfsError BAD_USAGE
+ */
+export function chooseListenAddress(
+  flag: string,
+  typed: string | undefined,
+  ofVariables: string | undefined,
+  host: string | undefined,
+): ReturnType<typeof parseListenAddress> {
+  const address = parseListenAddress(typed ?? ofVariables, flag);
+  return typed === undefined && host !== undefined && isWildcard(address.host ?? host)
+    ? { ...address, host: undefined }
+    : address;
 }
 
 /** Whether the arguments name several directories or machines, or one directory of a cluster that has several. */

@@ -27,6 +27,17 @@ export abstract class ServiceCommand extends QdfsCommand {
   });
   override readonly logFormat = logFormatOption();
 
+  readonly #notices: string[] = [];
+
+  /** Prints a notice about the settings when the server starts. */
+  noteAtStart(text: string): void {
+    this.#notices.push(text);
+  }
+
+  protected override announce(output: Output): void {
+    for (const text of this.#notices) output.notice(text);
+  }
+
   override async execute(): Promise<Exit> {
     expectStop();
     return await super.execute();

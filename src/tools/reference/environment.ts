@@ -53,6 +53,9 @@ const GROUPS: Readonly<Record<string, Variables>> = {
       "[the data directory](../start/one-machine.md#the-data-directory), or a [list](../start/cluster.md#the-list) of directories or URLs",
     "MINIO_ADDRESS MINIO_API_PORT_NUMBER": "the address or port of S3",
     "MINIO_CONSOLE_ADDRESS MINIO_CONSOLE_PORT_NUMBER": "the address or port of the web console",
+    MINIO_OPTS:
+      "`--address`, `--console-address`, `--certs-dir` and `--config-dir` apply. `--quiet`, `--json` and `--anonymous` are ignored, and anything else is refused. `qdfs up` and `qdfs s3` refuse the first four",
+    "MINIO_INTERFACE MINIO_BROWSER_HSTS_SECONDS": "refused",
     MINIO_BROWSER: "`off` turns the web console off",
     MINIO_SERVER_URL: "the S3 endpoint for share links and the web console's client configurations",
     MINIO_BROWSER_REDIRECT_URL: "where a browser that opens the S3 port is redirected (default: the web console's port)",
@@ -104,6 +107,9 @@ export function environmentPage(): readonly Block[] {
   return [
     ["# Environment variables"],
     wrap("Most [flags of a server](commands.md#servers) can be set by a variable. This page lists all other variables."),
+    wrap(
+      "A server lists the `QDFS_` variables that it does not know. It refuses to start if one of them looks like a misspelled setting for encryption, TLS, authentication, addresses, the audit log or backups.",
+    ),
     ...Object.entries(GROUPS).flatMap(([title, variables]) => [
       [`## ${title}`],
       markdownTable(

@@ -24,10 +24,10 @@ import { findCertificates } from "../../serve/minio-certs.ts";
 import { encryptionOfDirectory, warnAboutEncryption } from "../../serve/minio-encryption.ts";
 import {
   bucketDirectories,
+  chooseListenAddress,
   isDirectoryList,
   type MinioSettings,
   minioSettingsOf,
-  parseListenAddress,
 } from "../../serve/minio-settings.ts";
 import { formatUnmetParity } from "../../serve/minio-storage-class.ts";
 import type { MinioTakeover } from "../../serve/minio-takeover.ts";
@@ -160,8 +160,8 @@ export class MinioServerCommand extends UpCommand {
     const isPortChosen = this.port === AUTO_PORT;
     if (isPortChosen) this.port = String(DEFAULTS.supernode.port);
     const minio = minioSettingsOf(process.env);
-    const s3 = parseListenAddress(this.address ?? minio.address, "--address");
-    const page = parseListenAddress(this.consoleAddress ?? minio.consoleAddress, "--console-address");
+    const s3 = chooseListenAddress("--address", this.address, minio.address, this.host);
+    const page = chooseListenAddress("--console-address", this.consoleAddress, minio.consoleAddress, this.host);
     const volumes = await this.volumesOf(minio, output);
     const { certificate, authoritiesDir, notices: tlsNotices } = findCertificates(this, minio, homeDirectory());
     const notices = [...minio.notices, ...tlsNotices, ...((givenKey(this) ?? minioKey()) ? [] : [NO_DEFAULT_KEY])];
