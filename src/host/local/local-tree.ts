@@ -40,7 +40,11 @@ export class LocalTree {
   /** The directories that `unlockAbove` has made writable, and their previous modes. */
   readonly #unlocked = new Map<string, number>();
 
-  constructor(root: string) {
+  readonly #umask: number;
+
+  /** `umask` has the permission bits that new directories below the root do not get. */
+  constructor(root: string, umask: number = 0) {
+    this.#umask = umask;
     this.#root = root;
   }
 
@@ -65,6 +69,7 @@ export class LocalTree {
       await chmod(file, (attributes.mode & 0o777) | 0o700).catch((error: unknown) => {
         throw asLocalFailure(error, file);
       });
+    else if (attributes.mode !== 0) restrict(file, attributes.mode);
     this.#attributes.set(file, attributes);
   }
 
@@ -123,13 +128,24 @@ export class LocalTree {
     await this.#directory(parentOf(name));
     const directory = join(this.#root, name);
     try {
-      await mkdir(directory);
+      await mkdir(directory, 0o777 & ~this.#umask);
       return true;
     } catch (error) {
       if (systemCode(error) !== "EEXIST") throw error;
       if (!lstatSync(directory).isDirectory()) throw fileInTheWay(directory);
       return false;
     }
+  }
+}
+
+/** Takes from the group and from others what `mode` does not give them. If that fails, so does `finish`, which reports it. */
+function restrict(directory: string, mode: number): void {
+  try {
+    const found = statSync(directory).mode & 0o7777;
+    const excess = found & ~mode & 0o077;
+    if (excess !== 0) chmodSync(directory, found & ~excess);
+  } catch (error) {
+    if (systemCode(error) === "") throw error;
   }
 }
 

@@ -27,6 +27,8 @@ export interface LocalSideOptions {
   readonly keepsExisting?: boolean;
   /** Chooses the mode and time that the root directory gets, if any. By default, it gets those of the source. */
   readonly rootAttributes?: (source: FileAttributes) => FileAttributes | undefined;
+  /** The permission bits that nothing below the root gets. */
+  readonly umask?: number;
 }
 
 /** A local directory. */
@@ -49,7 +51,7 @@ export class LocalSide implements TreeSide {
   constructor(root: string, options: LocalSideOptions = {}) {
     this.#root = root;
     this.#options = options;
-    this.#tree = new LocalTree(root);
+    this.#tree = new LocalTree(root, options.umask);
     this.#aliases = new Aliases(root);
     this.#claims = new NameClaims({
       aliases: this.#aliases,
@@ -162,7 +164,8 @@ export class LocalSide implements TreeSide {
     });
   }
 
-  async write({ name, kind }: TreeItem, { attributes, content, large }: ReadItem): Promise<undefined> {
+  async write({ name, kind }: TreeItem, { attributes: given, content, large }: ReadItem): Promise<undefined> {
+    const attributes = given && this.#masked(given, kind);
     this.#tree.unlockAbove(name);
     if (kind === "directory") {
       const { rootAttributes } = this.#options;
@@ -171,6 +174,13 @@ export class LocalSide implements TreeSide {
       return;
     }
     await this.#writeFile(name, kind, { attributes, content, large });
+  }
+
+  /** If the source has no mode, only the owner gets rights, because the default ones could exceed the mask. */
+  #masked(attributes: FileAttributes, kind: TreeItem["kind"]): FileAttributes {
+    const { umask = 0 } = this.#options;
+    if (umask === 0) return attributes;
+    return { ...attributes, mode: attributes.mode & ~umask || (kind === "directory" ? 0o700 : 0o600) };
   }
 
   async #writeFile(name: string, kind: TreeItem["kind"], { attributes, content, large }: ReadItem): Promise<void> {
@@ -188,8 +198,8 @@ export class LocalSide implements TreeSide {
     await writeLocalFile(location.file, download.content, attributes, true, download.large);
   }
 
-  async touch({ location }: TreeItem, attributes: FileAttributes): Promise<void> {
-    await restoreAttributes(location, attributes).catch((error: unknown) => {
+  async touch({ location, kind }: TreeItem, attributes: FileAttributes): Promise<void> {
+    await restoreAttributes(location, this.#masked(attributes, kind)).catch((error: unknown) => {
       throw asLocalFailure(error, location); // the file may belong to somebody else
     });
   }

@@ -174,6 +174,17 @@ describe("get -r", () => {
     expect(stderr.includes("the stored mode 750 is stricter")).toBe(warns);
   });
 
+  test("keeps others out of the files of a private directory, if the named target lets them in", async () => {
+    using dir = scratch();
+    await client.makeDirectory("/closed", { mode: 0o700 });
+    await client.put("/closed/known", Buffer.from("a"), { mode: 0o755 });
+    await client.put("/closed/implicit/unknown", Buffer.from("b"));
+    await runCommand("chmod", ["755", dir.path]);
+    await cluster.ok(["get", "-r", "/closed", dir.path]);
+    const modes = ["", "known", "implicit", "implicit/unknown"].map((name) => modeOf(dir.path, name).toString(8));
+    expect(modes).toEqual(["755", "700", "700", "600"]);
+  });
+
   test("gives the stored mode to a new target, as sync does to any target", async () => {
     using dir = scratch();
     await cluster.ok(["get", "-r", "/modes", join(dir.path, "new")]);

@@ -25,7 +25,8 @@ export class GetCommand extends ClientCommand {
       With -r, everything under PATH goes into DIR, the inverse of put -r. If DIR ends with /, the last part of PATH is
       appended, so \`get -r /photos copies/\` writes to copies/photos. Symbolic links stay links. If the local file system
       cannot distinguish two names, such as README and readme, the second is skipped, and the command fails. If DIR
-      exists, it keeps its permission bits, and a warning says so if the stored ones are stricter.
+      exists, it keeps its permission bits, and a warning says so if the stored ones are stricter. If the stored
+      directory keeps the group or others out, and DIR does not, they get no rights to the downloaded files.
     `,
     examples: [
       ["A file into the current directory", "$0 get /docs/report.pdf"],
