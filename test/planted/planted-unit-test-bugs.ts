@@ -22,6 +22,7 @@ import { MINIO_UNIT_TEST_BUGS } from "./planted-minio-bugs.ts";
 import { MIRROR_UNIT_TEST_BUGS } from "./planted-mirror-bugs.ts";
 import { PAST_UNIT_TEST_BUGS } from "./planted-past-bugs.ts";
 import { PREPARE_UNIT_TEST_BUGS } from "./planted-prepare-bugs.ts";
+import { PROTECTION_BUGS } from "./planted-protection-bugs.ts";
 import { PROVISIONING_BUGS } from "./planted-provisioning-bugs.ts";
 import { PURGE_GUARD_BUGS } from "./planted-purge-bugs.ts";
 import { RANGE_UNIT_TEST_BUGS } from "./planted-range-bugs.ts";
@@ -589,6 +590,7 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...PREPARE_UNIT_TEST_BUGS,
   ...ADVICE_BUGS,
   ...TAKEOVER_BUGS,
+  ...PROTECTION_BUGS,
   ...UPKEEP_BUGS,
   ...SYNC_UNIT_TEST_BUGS,
   ...TREE_GUARD_BUGS,

@@ -127,8 +127,8 @@ export abstract class TwoPathsCommand extends WriteCommand {
       const areSeveral = sources.length > 1;
       if (areSeveral && this.asNamed) throw new QdfsError("BAD_USAGE", "-T takes one source");
       const target = areSeveral ? await resolveDirectory(client, output, typed) : typed;
-      for (const { path } of this.refusesDirectory === undefined ? named : [])
-        if (path.endsWith("/*")) await this.#checkBucketCopy(client, path.slice(0, -"/*".length) || ROOT, target.path);
+      for (const pattern of named.filter((one) => !sources.includes(one)))
+        await this.#checkPattern(client, pattern.path, sources, target.path);
       await this.checkCommand(client, output, named, sources, target.path);
       const current = new Set(sources.filter(({ version }) => version === 0 && !moment).map(({ path }) => path));
       const targets = areSeveral ? sources.map(({ path }) => markerOf(target.path) + baseName(path)) : [];
@@ -186,6 +186,13 @@ export abstract class TwoPathsCommand extends WriteCommand {
       if (codeOf(error) !== "NOT_FOUND" || this.moment || !(await isDirectory(client, from))) throw error;
       return false;
     }
+  }
+
+  async #checkPattern(client: Client, pattern: Path, sources: Paths, to: Path): Promise<void> {
+    const { bucketsMeantBy } = await import("../locations/bucket-copy.ts");
+    const isStore = pattern === "/*" && this.refusesDirectory === undefined;
+    const matches = sources.map(({ path }) => path);
+    for (const from of isStore ? [ROOT] : bucketsMeantBy(pattern, matches)) await this.#checkBucketCopy(client, from, to);
   }
 
   async #checkBucketCopy(client: Client, from: Path, to: Path): Promise<void> {

@@ -72,6 +72,10 @@ export class RemoteBucket implements SourceBucket {
     this.#checksEtags = options.checksEtags ?? true;
   }
 
+  get isQdfs(): boolean {
+    return this.#connection.isQdfs;
+  }
+
   get isMinio(): boolean {
     return this.#connection.isMinio;
   }

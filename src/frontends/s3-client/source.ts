@@ -34,6 +34,8 @@ export interface SourceBucket {
   readonly createdAtMs?: number;
   /** Whether the bucket is one of MinIO. For a remote service, this is known after its first answer. */
   readonly isMinio?: boolean;
+  /** Whether the bucket is one of qdfs, which is known after its first answer. */
+  readonly isQdfs?: boolean;
   /** The listing has every key exactly once. That of a remote service may skip or repeat some between its pages. */
   readonly isListingExact?: boolean;
   /**

@@ -16,6 +16,7 @@ import { LackingProperties } from "../../../host/sync/properties.ts";
 import type { TreeItem, TreeSide } from "../../../host/sync/side.ts";
 import { WriteCommand } from "../../base/write-command.ts";
 import { compatibilityFlag } from "../../flags/options.ts";
+import { unencryptedFlag } from "../../flags/unencrypted-flag.ts";
 import { widerAccessFlag } from "../../flags/wider-access-flag.ts";
 import { type Location, NAMED, parseLocation } from "../../locations/clusters.ts";
 import type { Deletion } from "../../locations/deletion-warnings.ts";
@@ -82,6 +83,7 @@ export class SyncCommand extends WriteCommand {
   readonly exclude = Option.Array("--exclude", [], { description: "PATTERN exclude matching files; may be repeated" });
   readonly include = Option.Array("--include", [], { description: "PATTERN include matching files; may be repeated" });
   readonly acceptsWiderAccess = widerAccessFlag();
+  readonly acceptsUnencrypted = unencryptedFlag();
   readonly habitual = compatibilityFlag("-a,-r,-P,--archive,--recursive,--progress");
   readonly source = Option.String({ name: "SOURCE" });
   readonly target = Option.String({ name: "TARGET" });
@@ -104,10 +106,10 @@ export class SyncCommand extends WriteCommand {
       const from = sideOf(client, this.source, source, { ignored, refusesFile: true });
       if (source !== undefined && target !== undefined && client.map.clusterId === other.map.clusterId)
         refuseOverlap(parseDirectoryPath(source.path), parseDirectoryPath(target.path), this.deletes, ignored);
-      if (source !== undefined && target !== undefined && !this.acceptsWiderAccess) {
-        const { checkBucketCopy } = await import("../../locations/bucket-copy.ts");
+      if (source !== undefined && target !== undefined) {
+        const { checkSync } = await import("../../locations/bucket-copy.ts");
         const directory = parseDirectoryPath(source.path);
-        await checkBucketCopy({ client, directory }, { client: other, directory: parseDirectoryPath(target.path) });
+        await checkSync({ client, directory }, { client: other, directory: parseDirectoryPath(target.path) }, this);
       }
       const deletion = { cluster: target?.cluster ?? this.cluster, supernode: this.supernode, dryRun: this.dryRun };
       const to = sideOf(other, this.target, target, {

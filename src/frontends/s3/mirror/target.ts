@@ -284,7 +284,10 @@ export class MirrorTarget {
       const { version: number, random } = await copyVersion(client, source, version, path, by, {
         ...condition,
         keepsTime: true,
-        acceptsUnencrypted: async () => !(await mirrorRegister(client, this.#parts.bucket).read())?.value.needsEncryption,
+        acceptsUnencrypted: async () => {
+          const needs = (await mirrorRegister(client, this.#parts.bucket).read())?.value.needsEncryption;
+          return !(needs === "always" || (needs && source.isMinio));
+        },
         isSetBack: setBack?.has(version) || (timeOf(version) ?? 0) < earliestMs,
         signal,
       });

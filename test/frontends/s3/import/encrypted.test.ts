@@ -1,4 +1,4 @@
-/** MinIO's encrypted objects reach an unencrypted cluster only with the owner's consent. */
+/** Encrypted objects reach an unencrypted cluster only with the owner's consent. */
 import { expect, test } from "bun:test";
 import { mirrorRegister } from "../../../../src/frontends/buckets/mirrors.ts";
 import { copyVersion } from "../../../../src/frontends/s3/import/objects.ts";
@@ -7,21 +7,23 @@ import { BUCKET, openSite } from "../mirror/site.ts";
 
 const ENCRYPTED = { "x-amz-server-side-encryption": "AES256" };
 
-async function siteWith(isMinio: boolean) {
+async function siteWith(headers: Record<string, string> = ENCRYPTED) {
   const site = await openSite();
-  Object.assign(site.source, { isMinio });
-  site.source.write("secret", "one", ENCRYPTED);
+  site.source.write("secret", "one", headers);
   site.source.write("plain", "two");
   return site;
 }
 
 test.each([
-  ["MinIO", true, false, false, "NOT_ALLOWED"],
-  ["MinIO with the flag", true, true, false, undefined],
-  ["MinIO into an encrypted cluster", true, false, true, undefined],
-  ["Amazon", false, false, false, undefined],
-])("an import of an encrypted object from %s", async (_, isMinio, accepts, encrypted, code) => {
-  const { client, source, until } = await siteWith(isMinio);
+  ["MinIO", { ...ENCRYPTED, server: "MinIO" }, false, false, "NOT_ALLOWED"],
+  ["a service behind a proxy", { ...ENCRYPTED, server: "nginx" }, false, false, "NOT_ALLOWED"],
+  ["a qdfs whose clients have not asked for encryption", { "x-qdfs-encrypted": "true" }, false, false, "NOT_ALLOWED"],
+  ["any source with the flag", ENCRYPTED, true, false, undefined],
+  ["any source into an encrypted cluster", ENCRYPTED, false, true, undefined],
+  ["Amazon", { ...ENCRYPTED, server: "AmazonS3" }, false, false, undefined],
+  ["Amazon's key service", { "x-amz-server-side-encryption": "aws:kms", server: "AmazonS3" }, false, false, "NOT_ALLOWED"],
+])("an import of an encrypted object from %s", async (_, headers, accepts, encrypted, code) => {
+  const { client, source, until } = await siteWith(headers);
   const target = { map: { ...client.map, encrypted }, put: client.put.bind(client) };
   const [object] = await until(source.versionsOf("secret", true));
   const options = { acceptsUnencrypted: () => accepts };
@@ -30,7 +32,7 @@ test.each([
 });
 
 test("a new mirror leaves encrypted objects out until it has been run with the flag once", async () => {
-  const site = await siteWith(true);
+  const site = await siteWith();
   const first = await site.start();
   site.wait(10_000);
   expect([await site.contents("plain"), await site.contents("secret")]).toEqual([["two"], []]);
@@ -45,13 +47,18 @@ test("a new mirror leaves encrypted objects out until it has been run with the f
   expect(await site.contents("secret")).toEqual(["one", "three"]);
 });
 
-test("a mirror whose state lacks the demand for encryption goes on", async () => {
+test.each([
+  [undefined, true, ["one"]],
+  [true, false, ["one"]],
+  [true, true, []],
+])("a mirror with the stored demand %p, whose source is MinIO: %p, copies %p", async (needsEncryption, isMinio, copied) => {
   const site = await openSite();
-  Object.assign(site.source, { isMinio: true });
+  Object.assign(site.source, { isMinio });
   await site.start();
   await site.caughtUp();
-  await site.until(mirrorRegister(site.client, BUCKET).update(({ needsEncryption: _, ...earlier }) => earlier));
+  await site.until(mirrorRegister(site.client, BUCKET).update((state) => ({ ...state, needsEncryption })));
   site.source.write("secret", "one", ENCRYPTED);
-  await site.caughtUp();
-  expect(await site.contents("secret")).toEqual(["one"]);
+  site.source.write("plain", "two");
+  site.wait(10_000);
+  expect([await site.contents("plain"), await site.contents("secret")]).toEqual([["two"], copied]);
 });

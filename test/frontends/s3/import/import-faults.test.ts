@@ -35,7 +35,7 @@ async function imported(mock: MockBucket, { prefix = "", directory = directoryOf
   const remote = new RemoteBucket({ ...KEYS, endpoint: new URL(mock.endpoint), runtime: hasty });
   const said: string[] = [];
   const output = { options: { quiet: true }, row: () => {}, notice: (text: string) => said.push(text) } as unknown as Output;
-  const options = { remote, bucket: "old", prefix, runtime, directory, deletes: true, dryRun };
+  const options = { remote, bucket: "old", prefix, runtime, directory, deletes: true, dryRun, acceptsUnencrypted: true };
   const failure = await importBucket(s3.client, output, options).then(
     () => undefined,
     (error: QdfsError) => error,

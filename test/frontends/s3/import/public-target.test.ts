@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
-import { checkBucketCopy } from "../../../../src/cli/locations/bucket-copy.ts";
+import { checkBucketCopy, checkSync } from "../../../../src/cli/locations/bucket-copy.ts";
 import { Buckets } from "../../../../src/frontends/buckets/buckets.ts";
 import { parsePolicy } from "../../../../src/frontends/iam/policy/parse.ts";
 import { exposureOf, openedByCopy } from "../../../../src/frontends/iam/reach/wider-copy.ts";
@@ -105,10 +105,22 @@ test("cp, mv and sync check whole buckets, but no folder", async () => {
     await check(from, to);
 });
 
+test("a sync from an encrypted cluster into an unencrypted one needs consent", async () => {
+  const tree = (encrypted: boolean) => ({ client: { map: { ...s3.client.map, encrypted } }, directory: "/private/folder" });
+  const sync = (from: boolean, to: boolean, acceptsUnencrypted = false) =>
+    checkSync(tree(from), tree(to), { acceptsWiderAccess: false, acceptsUnencrypted });
+  await expect(sync(true, false)).rejects.toMatchObject({ code: "NOT_ALLOWED" });
+  await Promise.all([sync(true, false, true), sync(true, true), sync(false, false), sync(false, true)]);
+});
+
 test("a pattern for all of a bucket counts as the bucket", async () => {
   const run = (...words: string[]) => runCli([...words, "--supernode", s3.client.map.supernodes.join()]);
   const refusal = { stderr: expect.stringContaining("nothing was copied into the bucket site") };
   expect(await run("cp", "-r", "/private/*", "/site/all/")).toMatchObject(refusal);
+  for (const pattern of ["/private/**", "/private/**/*", "/priv*/?*", "/{private,none}/{*,.*}"])
+    for (const flags of [["-r"], []]) expect(await run("cp", ...flags, pattern, "/site/all/"), pattern).toMatchObject(refusal);
+  await run("cp", "/private/a*", "/site/chosen/");
+  expect(await s3.client.head("/site/chosen/a")).toBeDefined();
   expect(await run("mv", "/private/*", "/site/all/")).toMatchObject(refusal);
   expect(await s3.client.head("/site/all/a")).toBeUndefined();
   await run("cp", "-r", "/private/site/*", "/site/folder/");
