@@ -23,6 +23,7 @@ test.if(LONG)("a replication rule with qdfs as its target is refused, and names 
   }
   const words = ["replicate", "add", "old/projects", "--remote-bucket", `${withKey(qdfs.endpoint)}/projects`];
   const env = { HOME: newDir(), MC_HOST_old: withKey(minio.endpoint) };
-  const { exit, stderr } = await runCommand(join(await installClients(), "mc"), words, { env });
+  // mc retries for a while before it gives up.
+  const { exit, stderr } = await runCommand(join(await installClients(), "mc"), words, { env, timeoutMs: 600_000 });
   expect([exit, stderr]).toEqual([1, expect.stringContaining("`qdfs mirror`")]);
 });
