@@ -36,7 +36,7 @@ export function parseMinioOptions(text: string = ""): MinioOptions {
   }
 }
 
-/** The other servers share their file of variables with `qdfs server`, but do not take MinIO's flags. @throws QdfsError BAD_USAGE */
+/** Other servers may share the variables of `qdfs server`, but do not take MinIO's flags. @throws QdfsError BAD_USAGE */
 export function refuseMinioOptions(server: string, text: string | undefined): void {
   if (Object.values(parseMinioOptions(text)).every((value) => value === undefined)) return;
   throw new QdfsError("BAD_USAGE", `MINIO_OPTS cannot be honoured by \`qdfs ${server}\``, {
