@@ -11,11 +11,13 @@ import { withAwaitedPaths } from "../../../core/doctor/disks.ts";
 import type { DoctorFinding } from "../../../core/doctor/finding.ts";
 import { observedHeadline } from "../../../core/doctor/headline.ts";
 import { type HealthRow, type HostRow, healthRows, hostRows } from "../../../core/doctor/health-rows.ts";
-import { ledStatus, type Observations } from "../../../core/doctor/observations.ts";
+import { answering, ledStatus, type Observations } from "../../../core/doctor/observations.ts";
 import { formatBackups } from "../../../core/doctor/store-backups.ts";
+import { toleranceOf } from "../../../core/register/tolerance.ts";
 import { formatMirrorLine, mirrorRow } from "../../../core/views/mirrors.ts";
 import { MACHINE_COLUMNS, SERVER_COLUMNS } from "../../../core/views/servers.ts";
 import { formatSuperNodes, superNodeRows } from "../../../core/views/supernodes.ts";
+import { formatTolerance } from "../../../core/views/tolerance.ts";
 import { askForDiskProblems } from "../../administration/disk-problems.ts";
 import { mirrorsIfAny } from "../../administration/mirrors-if-any.ts";
 import { ClientCommand } from "../../base/base-command.ts";
@@ -93,6 +95,7 @@ export class DoctorCommand extends ClientCommand {
           findings,
           nodes,
           hosts,
+          tolerance: toleranceOf(map, observations.status, answering(observations)),
           files,
           backup: backup ?? null,
           backups: observations.backups ?? null,
@@ -150,6 +153,7 @@ function formatDiagnosis(
     observedHeadline(observations).sentence,
     `cluster ${map.clusterId}: ${verdict}; ${looked}`,
     ...formatSuperNodes(status ?? {}),
+    formatTolerance(toleranceOf(map, status, answering(observations))),
     ...(observations.mirrors ?? []).map(formatMirrorLine),
     ...details,
     "",

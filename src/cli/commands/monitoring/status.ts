@@ -10,6 +10,7 @@ import { formatTrashReach } from "../../../core/cluster/retention/retention.ts";
 import { awaitedPath, diskFindings } from "../../../core/doctor/disks.ts";
 import { awayIn } from "../../../core/doctor/exposure.ts";
 import { machinesDown, statusHeadline } from "../../../core/doctor/headline.ts";
+import { statusTolerance } from "../../../core/register/tolerance.ts";
 import { formatAlarms } from "../../../core/views/alarms.ts";
 import {
   clusterNews,
@@ -30,6 +31,7 @@ import {
 import { formatMirrorLine, mirrorRow } from "../../../core/views/mirrors.ts";
 import { formatStorageStatus } from "../../../core/views/storage.ts";
 import { formatSuperNodes, SUPERNODE_COLUMNS, superNodeNews, superNodeRows } from "../../../core/views/supernodes.ts";
+import { formatTolerance } from "../../../core/views/tolerance.ts";
 import { formatWorkers, workerRows } from "../../../core/views/workers.ts";
 import type { ClusterMap, StatusReply } from "../../../core/wire/generated/messages.ts";
 import { askForDiskProblems } from "../../administration/disk-problems.ts";
@@ -63,7 +65,8 @@ export class StatusCommand extends ClientCommand {
       are missing or damaged, a disk is full, or no SuperNode leads. unavailable: some files cannot be read or written. The exit
       code is 5 if the cluster is unavailable, also with --json, and otherwise 0. \`qdfs doctor\` fails for a degraded one, too.
 
-      The first line is the verdict. The table has the machine and the path of each disk, if your token covers all files. -v adds
+      The first line is the verdict. A further line says how many disks and machines may fail for reads, for writes, and without
+      loss of data. The table has the machine and the path of each disk, if your token covers all files. -v adds
       the details, and explains them on stderr. --json always has them.
 
       The store level is the version of the stored format. Servers of another level are refused, and are named in the alarms.
@@ -135,6 +138,7 @@ function summaryOf(map: ClusterMap, status: StatusReply, mirrors: readonly Mirro
     `cluster ${clusterId}: ${state}; ${formatFiles(files)}, ${formatSize(bytes)}`,
     ...formatSuperNodes(status),
     formatQuorumMeaning(status),
+    formatTolerance(statusTolerance(map, status)),
     ...(sentence.includes(waitingFor) ? [] : [waitingFor]),
     ...(rebalance === null ? [] : formatOutlook(rebalance, "rebalancing: ").slice(0, 2)),
     // The second line, if there is one, is the worst that can be said.
@@ -157,6 +161,7 @@ function detailsOf(map: ClusterMap, status: StatusReply, mirrors: readonly Mirro
     `cluster ${clusterId}: ${state}, map version ${mapVersion}${storeLevel === 0 ? "" : `, store level ${storeLevel}`}`,
     ...formatSuperNodes(status),
     formatQuorumStatus(status),
+    formatTolerance(statusTolerance(map, status)),
     ...(adaptive === null ? [] : [formatAdaptive(policy, adaptive)]),
     `${formatFiles(files)}, ${formatSize(bytes)}`,
     ...(sentence.includes(waitingFor) ? [] : [waitingFor]),
@@ -188,6 +193,7 @@ function rowOf(map: ClusterMap, status: StatusReply, layout: Layout, mirrors?: r
     nodes,
     supernodes,
     supernodesMayFail: status.supernodesMayFail ?? 0,
+    tolerance: statusTolerance(map, status),
     alarms,
     waitingFor,
     rebalance,
