@@ -47,6 +47,17 @@ test("of two surviving SuperNodes on a single machine, one continues and the oth
   expect(planWithout([1, 2])).toMatchObject({ lostSuperNodes: [], rejoining: [] });
 });
 
+test("two of four machines get a leader without giving up a DataNode, but one of three does not", () => {
+  const without = (nodes, quorum) => {
+    const { map, ...rest } = observedMembers({ nodes, hosts: [..."abcd"], leader: 0, away: [2, 3], dead: [2, 3] });
+    const set = { nodes: map.nodes.map(({ number }) => number), ...quorum };
+    const partitions = map.partitions.map((configuration) => ({ ...configuration, sets: [set] }));
+    return planRecovery({ ...rest, map: { ...map, partitions } }, true);
+  };
+  expect(without(4, { w: 3, r: 2 })).toMatchObject({ survivor: { name: "sn-1" }, lostNodes: [], losing: 0 });
+  expect(() => without(3, { w: 2, r: 2 })).toThrow("too few DataNodes answer");
+});
+
 test("a recovery that was interrupted after the SuperNode's restart continues with the DataNodes", () => {
   expect(plan({ at: ["h1"], leader: 1, dead: [2, 3] })).toMatchObject({ lostSuperNodes: [], lostNodes: [2, 3] });
 });

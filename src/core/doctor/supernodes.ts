@@ -21,6 +21,7 @@ import {
   superNodesOf,
 } from "../cluster/map/supernodes.ts";
 import { machinesIn, nodesOn } from "../cluster/membership/machines.ts";
+import { reachesIn, readNeed } from "../register/quorum.ts";
 import type { ClusterMap } from "../wire/generated/messages.ts";
 import { outcomeOf } from "./exposure.ts";
 import { type DoctorFinding, finding, recovery, superNodeStart } from "./finding.ts";
@@ -61,16 +62,19 @@ export function canFollowNewSuperNode(observations: Observations): boolean {
 
 /**
  * Whether the cluster can get a leader again without giving up a DataNode. The silent SuperNodes must be unable to go on behind a
- * network partition: either the DataNodes shut them out, or too few of them are on machines that cannot be reached.
+ * network partition: either the DataNodes shut them out, or too few of them are on machines that cannot be reached, or they
+ * cannot write any file while the DataNodes that answer still read all, as with two of four machines.
  */
 export function canRecoverSuperNodes(observations: Observations): boolean {
   if (canFollowNewSuperNode(observations)) return true;
   const members = observedSuperNodes(observations);
   const silent = members.filter(({ silence }) => silence !== undefined);
   const unreached = silent.filter(({ address }) => !isReached(observations, hostOf(address)));
-  return (
-    silent.length < members.length && !isMajority(observations.map, (number) => unreached.some((one) => one.number === number))
-  );
+  if (silent.length === members.length) return false;
+  const live = answering(observations);
+  // R replicas of a set intersect every write quorum, so the others can have no write of their own.
+  const readsAll = distinctSets(observations.map).every((set) => reachesIn(set, readNeed, live));
+  return readsAll || !isMajority(observations.map, (number) => unreached.some((one) => one.number === number));
 }
 
 /**
