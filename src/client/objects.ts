@@ -60,7 +60,15 @@ export interface ObjectPutOptions extends PutOptions, ImportedOptions {
   readonly unclosed?: boolean;
 }
 
-export interface ObjectGetOptions extends GetOptions {
+export interface DoubtOptions {
+  /**
+   * Whether to return the newest value if too few replicas are left to tell whether it is chosen (P73). It includes every
+   * acknowledged change, but may still be undone. By default, only settings are read in this way.
+   */
+  readonly acceptsDoubt?: boolean | undefined;
+}
+
+export interface ObjectGetOptions extends GetOptions, DoubtOptions {
   /** Inline bytes are fetched only when the body is read, as chunks are. For callers that will probably not read it. */
   readonly defersContent?: boolean;
 }

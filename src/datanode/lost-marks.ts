@@ -1,12 +1,14 @@
 /**
- * With two replicas and R=1, either one serves reads alone, but only of values that it has marked as chosen (P11). A crash or a
- * lost hint leaves the last values unmarked, and nothing else marks them later. So they are settled while both replicas are up.
+ * With quorums such as R=2 of four, or R=1 of two, R replicas serve reads alone, but only of values that they have marked as
+ * chosen (P11). A crash or a lost hint leaves the last values unmarked, and nothing else marks them later. So they are settled
+ * while W replicas are still up (P74).
  */
 
 import { codeOf } from "../core/base/errors.ts";
-import { isReplica } from "../core/cluster/map/map.ts";
+import { configurationOf, isReplica, partitionOf, replicasOf } from "../core/cluster/map/map.ts";
 import type { NodeStore } from "../core/datanode-ports.ts";
 import { CONTROL_CALL_MS } from "../core/limits.ts";
+import { reaches, readsNeedMarks, writeNeed } from "../core/register/quorum.ts";
 import type { Worker } from "../core/workers/worker.ts";
 import type { Workers } from "../core/workers/workers.ts";
 import type { Coordinator } from "./coordinator/coordinator.ts";
@@ -43,34 +45,39 @@ export class LostMarks {
   tick(nowMs: number): void {
     const { maps, peers, store } = this.#parts;
     const { policy, nodes } = maps.map;
-    if (policy.n !== 2 || policy.r !== 1 || this.#after === store.sequence || nowMs < this.#dueMs || this.#worker.isRunning)
-      return;
+    if (!readsNeedMarks(policy) || this.#after === store.sequence || nowMs < this.#dueMs || this.#worker.isRunning) return;
     this.#dueMs = nowMs + ROUND_MS;
-    if (nodes.every(({ number }) => number === maps.self || peers.session(number).state === "ready")) this.#worker.wake();
+    if (nodes.filter(({ number }) => peers.ready(number)).length >= policy.w) this.#worker.wake();
   }
 
   async #round(): Promise<void> {
     const { store } = this.#parts;
     const [after, through] = [this.#after, this.#through];
     this.#through = store.sequence;
+    let isDone = true;
     for (const sequence of store.unmarkedSequences().filter((one) => one > after && one <= through)) {
       if (this.#worker.isStopped) return;
       try {
-        await this.#settle(sequence);
+        if (!(await this.#settle(sequence))) isDone = false;
       } catch (error) {
         this.#worker.recordOrThrow(error);
         if (codeOf(error) !== "CORRUPT") return; // the next round tries again; damage is left to the repair
       }
     }
-    this.#after = through;
+    if (isDone) this.#after = through;
   }
 
-  async #settle(sequence: number): Promise<void> {
-    const { store, replica, maps, coordinator } = this.#parts;
+  /** Returns false if too few replicas of the file are up. */
+  async #settle(sequence: number): Promise<boolean> {
+    const { store, replica, maps, peers, coordinator } = this.#parts;
     const [change] = await replica.readBetweenCommits(() => store.changesAfter(sequence - 1, 1).changes);
-    if (change?.sequence !== sequence || change.chosen || !isReplica(maps.configurationOf(change.path), maps.self)) return;
+    if (change?.sequence !== sequence || change.chosen) return true;
+    const configuration = configurationOf(maps.map, partitionOf(maps.map, change.path));
+    if (!isReplica(configuration, maps.self)) return true;
+    if (!reaches(configuration, writeNeed, new Set(replicasOf(configuration).filter((node) => peers.ready(node))))) return false;
     const { ballot } = await coordinator.settle(change.path, CONTROL_CALL_MS);
     replica.chosen({ path: change.path, ballot });
     this.#worker.advance();
+    return true;
   }
 }

@@ -68,6 +68,7 @@ const SOUND_RUNS: readonly SoundRun[] = [
   sound("erasing, with P24 and P7", "initErasingFolded", 100, ERASED, FOLDED),
   sound("a replica that failed permanently is replaced (P18)", "initDead", 100, MOVED),
   sound("a replica that failed permanently is replaced, with P24 and P7", "initDeadFolded", 100, MOVED, FOLDED),
+  sound("two of four replicas fail permanently at once, and are replaced", "initTwoDead", 100, MOVED),
   sound("a DataNode comes back, and its old incarnation lives on (P35)", "initEntering", 100, ENTERED),
   sound("a DataNode comes back, and its old run lives on, with P24 and P7", "initEnteringFolded", 100, ENTERED, FOLDED),
   sound("saved disks are put back (P34)", "initBackups", 80, PUT_BACK),

@@ -20,6 +20,7 @@ import { LOW_DISK_GUARD_BUGS } from "./planted-low-disk-bugs.ts";
 import { MIGRATION_GUARD_BUGS } from "./planted-migration-bugs.ts";
 import { MINIO_UNIT_TEST_BUGS } from "./planted-minio-bugs.ts";
 import { MIRROR_UNIT_TEST_BUGS } from "./planted-mirror-bugs.ts";
+import { OUTAGE_BUGS } from "./planted-outage-bugs.ts";
 import { PAST_UNIT_TEST_BUGS } from "./planted-past-bugs.ts";
 import { PREPARE_UNIT_TEST_BUGS } from "./planted-prepare-bugs.ts";
 import { PROTECTION_BUGS } from "./planted-protection-bugs.ts";
@@ -570,6 +571,7 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...BACKUP_UNIT_TEST_BUGS,
   ...RESTORE_GUARD_BUGS,
   ...LISTING_BUGS,
+  ...OUTAGE_BUGS,
   ...USER_UNIT_TEST_BUGS,
   ...ACCESS_GUARD_BUGS,
   ...CLAIM_UNIT_TEST_BUGS,

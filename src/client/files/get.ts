@@ -10,7 +10,7 @@ import { hasCustomerKey, refuseCustomerKey } from "../../core/register/customer-
 import { isInline } from "../../core/register/head.ts";
 import type { Version } from "../../core/wire/generated/messages.ts";
 import { type DownloadOptions, type DownloadPorts, download } from "../chunks/download.ts";
-import type { ObjectGetOptions } from "../objects.ts";
+import type { DoubtOptions, ObjectGetOptions } from "../objects.ts";
 import type { GetOptions, GetResult, ReadResult } from "../types.ts";
 import { ageOf, inlineContent, type ReadPorts, readEventual, readStrong, versionIn } from "./read.ts";
 import { isInArchive, whereKept } from "./versions.ts";
@@ -97,7 +97,7 @@ async function fetchInline(ports: GetPorts, path: Path, { version, checksum }: V
 }
 
 /** Like `get`, but returns all bytes at once. If the file is overwritten meanwhile, reads the newest version instead. */
-export async function readWhole(ports: GetPorts, path: Path, options: GetOptions): Promise<ReadResult> {
+export async function readWhole(ports: GetPorts, path: Path, options: GetOptions & DoubtOptions): Promise<ReadResult> {
   return await retry({ limit: RACE_ATTEMPTS_MAX, on: hasCode("CONFLICT") }, () => readOnce(ports, path, options));
 }
 
@@ -125,8 +125,14 @@ export async function find(ports: GetPorts, path: Path, options: ObjectGetOption
   });
 }
 
-function requestOf({ holder }: GetPorts, path: Path, { version = 0, timeoutMs, defersContent }: ObjectGetOptions) {
-  return { path, version, want: defersContent ? "head" : "content", budgetMs: timeoutMs ?? holder.budgetMs } as const;
+function requestOf({ holder }: GetPorts, path: Path, { version = 0, timeoutMs, defersContent, acceptsDoubt }: ObjectGetOptions) {
+  return {
+    path,
+    version,
+    want: defersContent ? "head" : "content",
+    budgetMs: timeoutMs ?? holder.budgetMs,
+    acceptsDoubt,
+  } as const;
 }
 
 async function findIn(ports: GetPorts, path: Path, options: ObjectGetOptions) {

@@ -16,7 +16,7 @@ import {
   type NamePage,
   type Version,
 } from "../../core/wire/generated/messages.ts";
-import type { NamesOptions } from "../objects.ts";
+import type { DoubtOptions, NamesOptions } from "../objects.ts";
 import type { ListOptions } from "../types.ts";
 import { refuseIncomplete } from "./incomplete.ts";
 import { type ReadPorts, readStrong } from "./read.ts";
@@ -113,15 +113,15 @@ export class PastListing implements AsyncIterable<PastFile> {
 
   async #file({ name: path, deleted, version, writtenAtMs }: NameEntry, listed: ListEntry | undefined): Promise<PastFile> {
     const isKnown = deleted || (listed?.version === version && listed.writtenAtMs === writtenAtMs);
-    if (writtenAtMs > this.#atMs || !isKnown) return await pastFile(this.#ports, path, this.#atMs);
+    if (writtenAtMs > this.#atMs || !isKnown) return await pastFile(this.#ports, path, this.#atMs, { acceptsDoubt: true });
     const now = deleted ? undefined : listed;
     return { path, past: now, isDropped: false, now };
   }
 }
 
 /** Reads what one file is now, and what it was at a time. */
-export async function pastFile(ports: ReadPorts, path: Path, atMs: number): Promise<PastFile> {
-  const head = await headOf(ports, path);
+export async function pastFile(ports: ReadPorts, path: Path, atMs: number, doubt: DoubtOptions = {}): Promise<PastFile> {
+  const head = await headOf(ports, path, doubt);
   const { version: earlier, ...doubts } = await versionIn(ports, path, head, atMs);
   const current = head?.current.version ? head.current : undefined;
   return {
@@ -139,12 +139,17 @@ function entryOf(path: Path, version: Version): ListEntry {
   return { path, directory: isMarker(path), link: kind === Kind.LINK, ...fields };
 }
 
-export async function versionAtTime(ports: ReadPorts, path: Path, atMs: number): Promise<VersionAtTime> {
-  return await versionIn(ports, path, await headOf(ports, path), atMs);
+export async function versionAtTime(
+  ports: ReadPorts,
+  path: Path,
+  atMs: number,
+  doubt: DoubtOptions = {},
+): Promise<VersionAtTime> {
+  return await versionIn(ports, path, await headOf(ports, path, doubt), atMs);
 }
 
-async function headOf(ports: ReadPorts, path: Path): Promise<Head | undefined> {
-  return (await readStrong(ports, { path, version: 0, want: "head", budgetMs: ports.holder.budgetMs })).head;
+async function headOf(ports: ReadPorts, path: Path, doubt: DoubtOptions): Promise<Head | undefined> {
+  return (await readStrong(ports, { ...doubt, path, version: 0, want: "head", budgetMs: ports.holder.budgetMs })).head;
 }
 
 async function versionIn(ports: ReadPorts, path: Path, head: Head | undefined, atMs: number): Promise<VersionAtTime> {

@@ -3,7 +3,7 @@
 import { checksumOf } from "../../core/base/checksum.ts";
 import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
-import { isCachedAsSettings } from "../../core/base/register-name.ts";
+import { isCachedAsSettings, isSetting } from "../../core/base/register-name.ts";
 import { nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { QUORUM_TIMEOUT_MS, READ_HEDGE_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
@@ -12,6 +12,7 @@ import { ABSENT, isAbsent } from "../../core/register/ballot.ts";
 import { keptVersion } from "../../core/register/head.ts";
 import { mostNeeded, reaches, readNeed, writeNeed } from "../../core/register/quorum.ts";
 import { decodeHeld, readRegister } from "../../core/register/reader.ts";
+import { isAway } from "../../core/routing/away.ts";
 import {
   type AnswerBody,
   type Ballot,
@@ -29,6 +30,7 @@ import { askReplicas, waitBeforeRetry } from "../cluster/fresh-map.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Peers } from "../cluster/peers.ts";
 import type { Router } from "../cluster/router.ts";
+import type { DoubtOptions } from "../objects.ts";
 import { hasMetDamage, requireRepairable } from "./damaged-record.ts";
 import { notArrived } from "./preconditions.ts";
 
@@ -44,7 +46,7 @@ export interface ReadPorts {
   readonly cacheGroup?: CacheGroup | undefined;
 }
 
-export interface ReadRequest {
+export interface ReadRequest extends DoubtOptions {
   readonly path: Path;
   /** 0 means the current version. */
   readonly version: number;
@@ -67,7 +69,8 @@ export interface HeadRead {
 }
 
 /**
- * The file's head, linearizable. If a replica refuses our map as stale, fetches a newer one and starts again.
+ * The file's head, linearizable unless the request accepts doubt. If a replica refuses our map as stale, fetches a newer one and
+ * starts again.
  * @throws QdfsError QUORUM_UNAVAILABLE with the counts, CLUSTER_WAITING, CORRUPT
  */
 // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: this retry loop handles each kind of failure
@@ -77,6 +80,8 @@ export async function readStrong(ports: ReadPorts, request: ReadRequest): Promis
   const startedMs = clock.monotonicMs();
   let limitMs = holder.retryTimeoutMs;
   let failure: unknown;
+  const acceptsDoubt = request.acceptsDoubt ?? isSetting(request.path);
+  const doubt = acceptsDoubt ? { isAway: (node: NodeNumber) => isAway(ports.peers.session(node)) } : undefined;
   for (let tries = 0; ; tries += 1) {
     const configuration = holder.knownConfigurationOf(request.path) ?? (await holder.configurationOf(request.path));
     const budgetMs = tries === 0 ? request.budgetMs : Math.max(1, request.budgetMs - (clock.monotonicMs() - startedMs));
@@ -97,6 +102,7 @@ export async function readStrong(ports: ReadPorts, request: ReadRequest): Promis
           staleAt = node;
         },
         settle: (budget) => settle(ports, request.path, configuration, budget),
+        doubt,
         timers,
         clock,
         budgetMs: Math.min(budgetMs, limitMs),

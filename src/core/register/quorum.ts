@@ -26,6 +26,19 @@ export const chosenNeed: QuorumRule = (set) => set.nodes.length - set.w + 1;
 /** N-min(R,W)+1: once this many replicas have adopted a newer configuration, no quorum of the older one can form (P16). */
 export const barrierNeed: QuorumRule = (set) => set.nodes.length - Math.min(set.r, set.w) + 1;
 
+/**
+ * Whether R replicas are too few to decide a read by their number, as with two of four. If only they are left, they can serve
+ * nothing but the values that they have marked as chosen (P74).
+ */
+export function readsNeedMarks({ n, r }: { readonly n: number; readonly r: number }): boolean {
+  return r < n - r + 1;
+}
+
+/** Whether these replicas are enough to read, but too few to settle a value (P73). */
+export function canOnlyRead(configuration: Configuration, replicas: ReadonlySet<NodeNumber>): boolean {
+  return reaches(configuration, readNeed, replicas) && !reaches(configuration, writeNeed, replicas);
+}
+
 /** The time since which enough replicas have been up to date. `sinceMs`: that time for one replica; undefined: it is behind. */
 export function upToDateSince(
   set: ReplicaSet,

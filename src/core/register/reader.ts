@@ -10,6 +10,8 @@
  * replicas, which meet the R promises of every later phase 1, so later values extend it. "Absent" needs only R answers: the
  * lowest ballot is known to be chosen, and the R answers would have shown anything that was chosen before. Ballots from before
  * the previous configuration are not counted (isCountable).
+ *
+ * While fewer than W replicas are left, nothing can be settled. A read that accepts doubt then returns m (P73).
  */
 import { assert, codeOf, isOperatingFailure, messageOf, QdfsError } from "../base/errors.ts";
 import type { NodeNumber, Path } from "../base/ids.ts";
@@ -23,7 +25,7 @@ import { QuorumSelector } from "./asking.ts";
 import { isAbsent } from "./ballot.ts";
 import { mayBeErased, stillHolds } from "./erased.ts";
 import { type NewestBallot, newestIn } from "./newest.ts";
-import { decisiveNeed, reaches, readNeed, Tally } from "./quorum.ts";
+import { canOnlyRead, decisiveNeed, reaches, readNeed, Tally } from "./quorum.ts";
 
 export interface RegisterRead {
   readonly ballot: Ballot;
@@ -64,6 +66,8 @@ export interface RegisterReadRequest {
   stale(node: NodeNumber): void;
   /** Has a coordinator settle the file. The head in its answer is known to be chosen. */
   settle(budgetMs: number): Promise<Settled>;
+  /** Set if the read may return a value in doubt (P73). `isAway` says whether a replica is known not to answer now. */
+  readonly doubt?: { isAway(node: NodeNumber): boolean } | undefined;
   readonly timers: Timers;
   readonly clock: Clock;
   readonly budgetMs: number;
@@ -153,6 +157,8 @@ class Reading {
    */
   #hedge(): void {
     if (this.#done) return;
+    if (this.#mayReturnInDoubt()) this.#decide(); // the late replicas count as away by now
+    if (this.#done) return;
     const { pace } = this.#request;
     const late = this.#asking.late(this.#answers);
     for (const node of late) pace.overdue(node, this.#waitedMs(node));
@@ -211,7 +217,15 @@ class Reading {
     const newest = newestIn(this.#answers, ({ held }) => held);
     const isKnown = decidesRead(newest, this.#request.configuration);
     if (isKnown) this.#deliver(newest);
+    else if (this.#mayReturnInDoubt()) this.#deliver(newest);
     else if (this.#allOthersFailed()) this.#widenOrSettle();
+  }
+
+  /** Whether the caller accepts doubt, and all replicas that are left have answered, but are too few for a settle. */
+  #mayReturnInDoubt(): boolean {
+    const { configuration, doubt, order } = this.#request;
+    if (doubt === undefined || !canOnlyRead(configuration, this.#tally.voters)) return false;
+    return order.every((node) => this.#answers.has(node) || this.#tally.failed(node) || doubt.isAway(node));
   }
 
   /** All answers are in, but undecided. Ask more replicas, or settle if there are none left. */

@@ -81,6 +81,7 @@ async function replaceContent(
     const head = { ...base, current: swap(base.current), history: base.history.map(swap) };
     const needsBytes = head.current !== healed && isInline(head.current);
     const bytes = needsBytes ? await contents.inlineBytes(register, at.configuration, head.current) : content;
+    await rounds.requireReachable(at.configuration);
     const proposed = await rounds.propose(attempt, at, encodeValue(head, isInline(head.current) ? [bytes] : []), () => undefined);
     if (proposed.kind !== "chosen") return await rounds.failed(attempt, proposed);
     // The alarms about the old chunks last until those are collected.

@@ -25,7 +25,7 @@ import {
   propose,
   type Round,
 } from "../../core/register/proposer.ts";
-import { Tally, writeNeed } from "../../core/register/quorum.ts";
+import { readsNeedMarks, Tally, writeNeed } from "../../core/register/quorum.ts";
 import { type HeadOrder, selectRestored } from "../../core/register/restored-heads.ts";
 import { headCodec } from "../../core/wire/codec.ts";
 import type {
@@ -199,6 +199,7 @@ export class Rounds {
     const head = this.headFound(attempt.path, prepared.accepted, prepared);
     const bytesOf = (version: Version) => this.#contents.inlineBytes(attempt.path, at.configuration, version);
     const contents = await Promise.all(broughtBy(head).map(bytesOf));
+    await this.requireReachable(at.configuration);
     const proposed = await this.propose(attempt, at, encodeValue(head, contents), onAccept);
     if (proposed.kind === "chosen") {
       attempt.available();
@@ -241,21 +242,26 @@ export class Rounds {
 
   /**
    * Checks, before anything is proposed, that W replicas (or as many as the client wants) can be reached. An error now still
-   * means that nothing was done. Once phase 2 has begun, it would have to be OUTCOME_UNKNOWN.
+   * means that nothing was done. Once phase 2 has begun, it would have to be OUTCOME_UNKNOWN, and the replicas that are left
+   * might no longer be able to serve the old value (P74).
    */
-  async requireReachable(configuration: Configuration, wanted: number): Promise<void> {
+  async requireReachable(configuration: Configuration, wanted = 0): Promise<void> {
+    const peers = this.#peers;
     const replicas = replicasOf(configuration);
-    const open = replicas.filter((node) => !this.#peers.ready(node));
+    const needsProof = configuration.sets.some(({ nodes, r }) => readsNeedMarks({ n: nodes.length, r }));
+    const open = replicas.filter((node) => !(needsProof ? peers.hasJustAnswered(node) : peers.ready(node)));
     if (open.length === 0) return;
     const tally = new Tally(configuration, (set) => Math.max(writeNeed(set), Math.min(wanted, set.nodes.length)));
     for (const node of replicas) if (!open.includes(node)) tally.yes(node);
     if (tally.vote() === "won") return;
+    const enough = Promise.withResolvers<void>();
     const probe = async (node: NodeNumber): Promise<void> => {
-      const cause = await this.#peers.probe(node, QUORUM_TIMEOUT_MS / 3);
+      const cause = await peers.probe(node, QUORUM_TIMEOUT_MS / 3);
       if (cause === undefined) tally.yes(node);
       else tally.no(node, cause);
+      if (tally.vote() === "won") enough.resolve();
     };
-    await Promise.all(open.map(probe));
+    await Promise.race([enough.promise, Promise.all(open.map(probe))]);
     if (tally.vote() === "lost") throw tally.unavailable("write");
   }
 }

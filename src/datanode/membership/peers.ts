@@ -7,6 +7,7 @@ import { nodeOf } from "../../core/cluster/map/map.ts";
 import { PREPARE_HEDGE_MS, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { Clock, Runtime, Session, SessionDialer } from "../../core/ports.ts";
 import type { HedgingPolicy, Replicas } from "../../core/register/proposer.ts";
+import { isAway } from "../../core/routing/away.ts";
 import { ReplicaChoice } from "../../core/routing/replica-choice.ts";
 import { SmoothedTime } from "../../core/routing/smoothed.ts";
 import { errorOf } from "../../core/wire/failure.ts";
@@ -27,6 +28,9 @@ export interface ReportedLoads {
 /** Minimum time between two measured accepts to one replica. There are too many to measure all. */
 const MEASURE_ACCEPT_EVERY_MS = 100;
 
+/** An answer proves for this long that a replica works. Under load, a measured accept renews that proof in time. */
+const ANSWER_COUNTS_MS = 2.5 * MEASURE_ACCEPT_EVERY_MS;
+
 /** Another replica counts as fast if its latency is within this factor of the local one, which has no network round trip. */
 const QUICK_FACTOR = 4;
 
@@ -37,6 +41,8 @@ interface Times {
   readonly lookUps: Histogram;
   readonly accepts: Histogram;
   acceptMeasuredAtMs: number;
+  /** When a measured request was last answered. */
+  answeredAtMs: number;
 }
 
 export class Peers {
@@ -97,9 +103,7 @@ export class Peers {
 
   /** Whether the node is known not to answer now: it refuses connections, or requests have gone unanswered for too long. */
   doubtful(node: NodeNumber): boolean {
-    if (node === this.self) return false;
-    const { state } = this.session(node);
-    return state === "silent" || state === "unreachable";
+    return node !== this.self && isAway(this.session(node));
   }
 
   /** Whether these nodes usually answer an accept about as fast as our own replica. */
@@ -111,6 +115,11 @@ export class Peers {
   /** Whether the node is connected and answers, as far as we know. */
   ready(node: NodeNumber): boolean {
     return node === this.self || this.session(node).state === "ready";
+  }
+
+  /** As `ready`, but the node must have answered a moment ago. An idle session does not notice that a machine has lost power. */
+  hasJustAnswered(node: NodeNumber): boolean {
+    return node === this.self || (this.ready(node) && this.#clock.monotonicMs() - this.#of(node).answeredAtMs < ANSWER_COUNTS_MS);
   }
 
   /** Asks whether the node answers now. Returns the reason if it does not. */
@@ -187,9 +196,10 @@ export class Peers {
 
   #measureLookUp(node: NodeNumber, called: Promise<AnswerBody>): void {
     this.#whenAnswered(called, (tookMs, nowMs) => {
-      const { lookUp, lookUps } = this.#of(node);
-      lookUp.observe(tookMs, nowMs);
-      lookUps.observe(tookMs);
+      const times = this.#of(node);
+      times.answeredAtMs = nowMs;
+      times.lookUp.observe(tookMs, nowMs);
+      times.lookUps.observe(tookMs);
       this.#choice.answered(node, tookMs);
     });
   }
@@ -200,6 +210,7 @@ export class Peers {
     if (nowMs - times.acceptMeasuredAtMs < MEASURE_ACCEPT_EVERY_MS) return;
     times.acceptMeasuredAtMs = nowMs;
     this.#whenAnswered(called, (tookMs, endedAtMs) => {
+      times.answeredAtMs = endedAtMs;
       times.accept.observe(tookMs, endedAtMs);
       times.accepts.observe(tookMs);
       if (node !== this.self) this.#choice.measured(node, tookMs);
@@ -230,6 +241,7 @@ export class Peers {
         lookUps: new Histogram(),
         accepts: new Histogram(),
         acceptMeasuredAtMs: Number.NEGATIVE_INFINITY,
+        answeredAtMs: Number.NEGATIVE_INFINITY,
       };
       this.#times.set(node, times);
     }

@@ -4,7 +4,7 @@
  */
 import * as v from "valibot";
 import type { Client } from "../../client/client.ts";
-import type { VersionId } from "../../client/objects.ts";
+import type { DoubtOptions, VersionId } from "../../client/objects.ts";
 import type { FileVersion } from "../../client/types.ts";
 import { type RetryPolicy, retry } from "../../core/base/concurrency/retry.ts";
 import { codeOf, lostRace, QdfsError } from "../../core/base/errors.ts";
@@ -61,9 +61,10 @@ export class StoredValue<Value> {
   }
 
   /** Returns undefined if nothing is stored. */
-  async read(timeoutMs?: number): Promise<VersionedValue<Value> | undefined> {
+  async read(timeoutMs?: number, doubt: DoubtOptions = {}): Promise<VersionedValue<Value> | undefined> {
     try {
-      const { bytes, version } = await this.#client.read(this.#register, timeoutMs === undefined ? {} : { timeoutMs });
+      const options = timeoutMs === undefined ? doubt : { ...doubt, timeoutMs };
+      const { bytes, version } = await this.#client.read(this.#register, options);
       return { value: this.#encoding.decode(bytes), version };
     } catch (error) {
       if (codeOf(error) === "NOT_FOUND") return undefined;
@@ -95,7 +96,8 @@ export class StoredValue<Value> {
     options: UpdateOptions = {},
   ): Promise<After> {
     return retry<After>({ limit: UPDATE_TRIES_MAX, on: lostRace, ...options }, async () => {
-      const before = await this.read(options.timeoutMs);
+      // A value in doubt may still be undone, so it must not make a change look as if it were stored already (P73).
+      const before = await this.read(options.timeoutMs, { acceptsDoubt: false });
       const after: After = await change(before?.value);
       if (after !== undefined && after !== before?.value) await this.replace(before, after, options);
       return after;

@@ -4,7 +4,7 @@
  */
 
 import type { Client } from "../../client/client.ts";
-import type { NamesOptions, VersionId } from "../../client/objects.ts";
+import type { DoubtOptions, NamesOptions, VersionId } from "../../client/objects.ts";
 import type { FileVersion, VersionsOptions } from "../../client/types.ts";
 import { codeOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
@@ -68,14 +68,23 @@ export function withDeleteMarkers(periods: Periods): Pick<NamesOptions, "deleted
 const PAGE_MIN = 10;
 const PAGE_MAX = 1_000;
 
-export interface WithClient {
+export interface WithClient extends DoubtOptions {
   readonly client: Client;
 }
 
+/** For the heads that a listing reads. One object in doubt must not fail the whole listing (P73). */
+export function forListing({ client }: WithClient): WithClient {
+  return { client, acceptsDoubt: true };
+}
+
 /** The stored versions, newest first, with deletions. */
-export async function keptVersions({ client }: WithClient, path: Path, options: VersionsOptions): Promise<readonly Version[]> {
+export async function keptVersions(
+  { client, acceptsDoubt }: WithClient,
+  path: Path,
+  options: VersionsOptions,
+): Promise<readonly Version[]> {
   try {
-    return await client.versions(path, options);
+    return await client.versions(path, { ...options, acceptsDoubt });
   } catch (error) {
     if (codeOf(error) === "NOT_FOUND") return [];
     throw error;

@@ -8,6 +8,8 @@
  * keeps waiting. Dropping it would be wrong: its own coordinator may still be alive and get it chosen, and then nothing
  * new appears in that replica's log. So the next settle is at a new ballot (Coordinator.settleAnew). It also ends the wait for
  * a value that only a former replica accepted, which nobody else will ever hold.
+ *
+ * If too few replicas are left for a settle, it reads their newest value, which listings show until the others are back (P73).
  */
 
 import { exponentialMs } from "../../core/base/concurrency/backoff.ts";
@@ -17,7 +19,8 @@ import { configurationOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { isDamagedEverywhere } from "../../core/register/damaged-head.ts";
-import { type Configuration, Want } from "../../core/wire/generated/messages.ts";
+import { canOnlyRead } from "../../core/register/quorum.ts";
+import { type Configuration, type Held, Want } from "../../core/wire/generated/messages.ts";
 import type { Nodes } from "../membership/nodes.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { Candidate, PendingFile } from "./pending-file.ts";
@@ -58,10 +61,16 @@ export class CatalogueSettler {
       if (this.#inFlight >= SETTLES_IN_FLIGHT) return;
       if (pending.busy || pending.listable !== undefined) continue; // it will be listed with the next commit
       if (nowMs < pending.triedAtMs + pauseMs(pending, hurried) || this.#catalogue.isListed(pending)) continue;
-      const headless = pending.headless;
-      if (headless !== undefined) void this.#run(pending, () => this.#fetchHead(pending, headless));
-      else if (nowMs - pending.sinceMs >= settleMs) void this.#run(pending, () => this.#settle(pending));
+      if (pending.headless !== undefined || nowMs - pending.sinceMs >= settleMs) this.#resolve(pending);
     }
+  }
+
+  #resolve(pending: PendingFile): void {
+    const { headless, doubtedBy } = pending;
+    const left = this.#readersLeft(pending);
+    if (left === undefined)
+      void this.#run(pending, () => (headless === undefined ? this.#settle(pending) : this.#fetchHead(pending, headless)));
+    else if (left.some((node) => !doubtedBy.includes(node))) void this.#run(pending, () => this.#readInDoubt(pending, left));
   }
 
   /** Makes one attempt for a pending file. If nothing new gets listed, the next attempt backs off. */
@@ -97,6 +106,25 @@ export class CatalogueSettler {
     }
     if (hasMetDamage && (await this.#isBeyondRepair(pending))) this.#catalogue.recordDamaged(pending, candidate.ballot);
     else await this.#settle(pending);
+  }
+
+  /** The replicas that answer, if they are enough to read the file, but too few to settle it. */
+  #readersLeft(pending: PendingFile): readonly NodeNumber[] | undefined {
+    const configuration = this.#configuration(pending);
+    const left = replicasOf(configuration).filter((node) => !this.#nodes.isAway(node));
+    return canOnlyRead(configuration, new Set(left)) ? left : undefined;
+  }
+
+  async #readInDoubt(pending: PendingFile, left: readonly NodeNumber[]): Promise<void> {
+    const { number } = this.#configuration(pending);
+    const read = { path: pending.path, want: Want.HEAD, version: 0 };
+    const answers = new Map<NodeNumber, Held>();
+    const ask = async (node: NodeNumber): Promise<void> => {
+      const { held } = await this.#nodes.call(node, number, { read }, QUORUM_TIMEOUT_MS);
+      if (held) answers.set(node, held);
+    };
+    await Promise.all(left.map(ask));
+    this.#catalogue.recordInDoubt(pending, answers);
   }
 
   async #isBeyondRepair(pending: PendingFile): Promise<boolean> {

@@ -19,6 +19,7 @@ import { CATALOGUE_BEHIND_MS, CHANGES_MAX, ERASED_KEPT_MAX } from "../../core/li
 import type { Runtime } from "../../core/ports.ts";
 import { compareBallots, formatBallot, isAbsent } from "../../core/register/ballot.ts";
 import { headAlone, NO_VERSION } from "../../core/register/head.ts";
+import { newestIn } from "../../core/register/newest.ts";
 import type { CatalogueStore, CatalogueWrites, HeardCommits, ListedFile } from "../../core/supernode-ports.ts";
 import { headCodec } from "../../core/wire/codec.ts";
 import {
@@ -56,6 +57,8 @@ export class Catalogue {
   readonly #logs = new Map<string, FollowedLog>();
   /** Files with reports above the listed ballot, the one that has waited longest first. */
   readonly #pending = new Map<Path, PendingFile>();
+  /** Pending files that could not be settled, because too few replicas were left (P73). */
+  readonly #inDoubt = new Set<PendingFile>();
   /** Pending files that can be listed now. */
   readonly #ready = new Set<PendingFile>();
   /** Erased tombstones whose entries are removed with the next commit (P14, P19). */
@@ -120,7 +123,8 @@ export class Catalogue {
     this.revisions.clear();
     this.past.beginAnew();
     this.#runtime.log.warn("this SuperNode makes a new list of all files", { why: this.#outdated });
-    for (const held of [this.#logs, this.#pending, this.#ready, this.#erased, this.#recent, this.#moved]) held.clear();
+    for (const held of [this.#logs, this.#pending, this.#inDoubt, this.#ready, this.#erased, this.#recent, this.#moved])
+      held.clear();
     this.#outdated = "";
     this.beganEmpty = true;
   }
@@ -137,7 +141,10 @@ export class Catalogue {
 
   /** True if too many changes of this log are pending. Reading pauses until some are listed, which bounds memory use. */
   isFull(diskId: string): boolean {
-    return this.log(diskId).waiting >= PENDING_CHANGES_MAX;
+    const log = this.log(diskId);
+    // A file in doubt holds back the cursor for as long as its replicas are away, but must not stop the listing of other files.
+    if (log.waiting >= PENDING_CHANGES_MAX && this.#inDoubt.size > 0) log.dropResolved(this.#isResolved);
+    return log.waiting >= PENDING_CHANGES_MAX;
   }
 
   /** Adds one batch from a DataNode's change log. The next commit lists the changes that are ready. */
@@ -209,6 +216,22 @@ export class Catalogue {
     if (isAbsent(ballot)) return;
     this.#report(path, undefined, ballot, true, head);
     this.commit();
+  }
+
+  /** Records the answers of the replicas that are left, which are too few to settle the file. @throws QdfsError like `commit` */
+  recordInDoubt(pending: PendingFile, answers: ReadonlyMap<NodeNumber, Held>): void {
+    const { path } = pending;
+    for (const [node, { ballot, chosen, head }] of answers) if (!isAbsent(ballot)) this.#report(path, node, ballot, chosen, head);
+    if (this.#pending.get(path) === pending) {
+      pending.leaveInDoubt(newestIn(answers, (held) => held).ballot, [...answers.keys()]);
+      this.#inDoubt.add(pending);
+    }
+    this.commit();
+  }
+
+  /** The values that listings show in place of the stored entries, although they may never become chosen (P73). */
+  get doubtful(): readonly ListedFile[] {
+    return [...this.#inDoubt].flatMap((pending) => pending.doubtful ?? []);
   }
 
   /**
@@ -315,10 +338,12 @@ export class Catalogue {
       this.#erased.clear();
     }
     for (const log of this.#logs.values()) {
-      if (log.advance((path, ballot) => this.#pending.get(path)?.hasSettled(ballot) ?? true)) this.#moved.add(log);
+      if (log.advance(this.#isResolved)) this.#moved.add(log);
     }
     for (const watch of [...this.#watchers]) watch();
   }
+
+  readonly #isResolved = (path: Path, ballot: Ballot): boolean => this.#pending.get(path)?.hasSettled(ballot) ?? true;
 
   /** Stores the cursors, which record how far each change log is included in the catalogue. @throws QdfsError like `commit` */
   storeCursors(): void {
@@ -340,7 +365,8 @@ export class Catalogue {
     if (pending === undefined) return;
     const done = pending.settledThrough(ballot, this.#runtime.clock.monotonicMs());
     this.#pending.delete(path);
-    if (!done) this.#pending.set(path, pending); // at the end of the queue
+    if (done) this.#inDoubt.delete(pending);
+    else this.#pending.set(path, pending); // at the end of the queue
   }
 
   /** Files that have waited for at least `forMs`, the longest first. */
@@ -380,11 +406,10 @@ export class Catalogue {
     this.#onWaiting = run;
   }
 
-  /** Whether the catalogue shows all entries of a log up to `sequence` whose paths matter. They must have been read. */
+  /** Whether listings show all entries of a log up to `sequence` whose paths matter. They must have been read. */
   hasResolved(diskId: string, sequence: number, matters: (path: Path) => boolean): boolean {
     if (this.#outdated !== "" || [...this.#erased.keys()].some(matters)) return false;
-    const isOpen = (path: Path, ballot: Ballot): boolean =>
-      this.#pending.get(path)?.hasSettled(ballot) === false && matters(path);
+    const isOpen = (path: Path, ballot: Ballot): boolean => this.#pending.get(path)?.shows(ballot) === false && matters(path);
     return !this.log(diskId).hasWaiting(sequence, isOpen);
   }
 
@@ -402,9 +427,9 @@ export class Catalogue {
     return [...this.#pending.keys()].slice(0, limit);
   }
 
-  /** When the oldest pending change began to wait, monotonic. */
+  /** When the oldest pending change that listings do not show began to wait, monotonic. */
   get pendingSinceMs(): number | undefined {
-    for (const pending of this.#pending.values()) return pending.sinceMs;
+    for (const pending of this.#pending.values()) if (pending.doubtedBy.length === 0) return pending.sinceMs;
     return undefined;
   }
 

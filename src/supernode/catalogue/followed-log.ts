@@ -75,6 +75,12 @@ export class FollowedLog {
     return moved;
   }
 
+  /** Forgets the resolved entries behind the first one that is not resolved. */
+  dropResolved(isResolved: (path: Path, ballot: Ballot) => boolean): void {
+    this.#waiting = this.#waiting.filter(({ path, ballot }, at) => at >= this.#first && !isResolved(path, ballot));
+    this.#first = 0;
+  }
+
   /** The log has started over, so its earlier sequence numbers mean nothing. Reads it from the start. */
   restart(): void {
     this.through = 0;

@@ -12,7 +12,7 @@
  * later than the listings arrive. Only one round asks at a time. Listings that arrive meanwhile share the next one.
  *
  * While a replica is away, a change may be impossible to settle, as with W=N. The argument holds for each file by itself, so a
- * listing then waits only for the paths that it could show.
+ * listing then waits only for the paths that it could show. It shows those that are in doubt with their newest value (P73).
  *
  * One of several SuperNodes may have an old map, and the files may have moved on. So it also asks each replica for a newer map,
  * and begins again if the sets differ (P30).

@@ -5,11 +5,10 @@ import { checkedDirectory, isMarker } from "../../core/base/register-name.ts";
 import { hasSeveral } from "../../core/cluster/map/supernodes.ts";
 import { partitionsOf, requireMember } from "../../core/cluster/membership/leave.ts";
 import { LIST_PAGE_MAX } from "../../core/limits.ts";
-import type { CatalogueFile, CatalogueStore, FoundNames } from "../../core/supernode-ports.ts";
+import type { CatalogueStore, FoundNames } from "../../core/supernode-ports.ts";
 import type { Garbage, NamePage, NamesRequest } from "../../core/wire/generated/messages.ts";
 import {
   type ClusterMap,
-  Kind,
   type ListEntry,
   ListKind,
   type ListReply,
@@ -21,12 +20,14 @@ import type { Catalogue } from "./catalogue.ts";
 import type { Freshness } from "./freshness.ts";
 import type { ListingScope, ListingWait } from "./listing-wait.ts";
 import { reclaimable } from "./reclaimable.ts";
+import { listEntry, ShownFiles } from "./shown-files.ts";
 
 /** How many files of a subdirectory are tried as proof that it exists. */
 const WITNESSES_MAX = 16;
 
 export class Listing {
   readonly #store: CatalogueStore;
+  readonly #shown: ShownFiles;
   readonly #catalogue: Catalogue;
   readonly #listingWait: ListingWait;
   readonly #map: () => ClusterMap;
@@ -43,6 +44,7 @@ export class Listing {
     garbage: () => readonly Garbage[] = () => [],
   ) {
     this.#store = store;
+    this.#shown = new ShownFiles(store, () => catalogue.doubtful);
     this.#catalogue = catalogue;
     this.#listingWait = listingWait;
     this.#map = map;
@@ -64,7 +66,7 @@ export class Listing {
     const ageMs = request.eventual ? this.#freshness.ageMs : 0;
     const { recursive, kind, after, restorable, withoutMoved } = request;
     const limit = Math.min(request.limit || LIST_PAGE_MAX, LIST_PAGE_MAX);
-    const page = this.#store.list({
+    const page = this.#shown.list({
       prefix,
       recursive,
       kind,
@@ -94,7 +96,7 @@ export class Listing {
     const page =
       subdirectories && isMarker(prefix)
         ? this.#subdirectories(prefix, limit)
-        : this.#store.names({
+        : this.#shown.names({
             prefix,
             delimiter,
             after,
@@ -122,7 +124,7 @@ export class Listing {
   }
 
   #subdirectories(marker: Path, limit: number): FoundNames {
-    const found = this.#store.subdirectories(marker, limit + 1);
+    const found = this.#shown.subdirectories(marker, limit + 1);
     return { entries: found.slice(0, limit), more: found.length > limit };
   }
 
@@ -158,7 +160,7 @@ export class Listing {
     // While the catalogue is being rebuilt, wait or report it as incomplete. The client then asks another SuperNode, instead of
     // mistaking a partial catalogue for all files.
     const awaitsBuild = hasSeveral(this.#map()) || this.#store.wasReplaced;
-    if (eventual && awaitsBuild && !this.#freshness.isBuilt) return await this.#listingWait.untilComplete();
+    if (eventual && awaitsBuild && !this.#freshness.isBuilt) return await this.#listingWait.untilComplete(() => true);
     return eventual ? "" : await this.#listingWait.untilComplete(scope);
   }
 
@@ -170,7 +172,7 @@ export class Listing {
   async #usage(request: UsageRequest): Promise<UsageReply> {
     const prefix = checkedDirectory(request.prefix);
     const incomplete = await this.#listingWait.untilComplete(this.#directoryScope(prefix, ""));
-    const live = this.#store.usage(prefix);
+    const live = this.#shown.usage(prefix);
     const { files, sizeBytes, storedBytes } = live;
     const past = request.past && { wholeSinceMs: this.#catalogue.past.sinceMs(prefix) };
     const usage = { files, sizeBytes, storedBytes: storedBytes * this.#map().policy.n, incomplete, ...past };
@@ -195,15 +197,9 @@ export class Listing {
     { kind, restorable, withoutMoved }: ListRequest,
     partitions: ReadonlySet<number> | undefined,
   ): ListEntry | undefined {
-    const file = isMarker(path) ? undefined : this.#store.entry(path);
+    const file = isMarker(path) ? undefined : this.#shown.entry(path);
     if (file === undefined || file.tombstone !== (kind === ListKind.TRASH)) return undefined;
     if ((restorable && file.oldVersions === 0) || (withoutMoved && file.moved)) return undefined;
     return partitions === undefined || partitions.has(file.partition) ? listEntry(file) : undefined;
   }
-}
-
-function listEntry(file: CatalogueFile): ListEntry {
-  const { path, sizeBytes, version, modifiedAtMs, writtenAtMs, by, checksum, kind, moved } = file;
-  const link = kind === Kind.LINK;
-  return { path, directory: false, sizeBytes, version, modifiedAtMs, writtenAtMs, by, checksum, link, ...(moved && { moved }) };
 }

@@ -44,6 +44,10 @@ export class PendingFile {
   /** Consecutive settles that listed nothing new, and when the last one ended. */
   tries = 0;
   triedAtMs = 0;
+  /** The newest value of the replicas that were left when the file could not be settled. Listings show it meanwhile (P73). */
+  doubtful: ListedFile | undefined;
+  /** Those replicas. Empty if the file was never in doubt, or if another ballot has been reported since they were asked. */
+  doubtedBy: readonly NodeNumber[] = [];
   /** In ascending order of ballots. Never empty while the file is pending. */
   #candidates: Candidate[] = [];
 
@@ -76,6 +80,7 @@ export class PendingFile {
     }
     const candidate: Candidate = { ballot, reporters: new Set(), chosen: false, file: undefined };
     this.#candidates.splice(index, 0, candidate);
+    this.doubtedBy = [];
     // Dropping the lowest is harmless: a higher one follows and supersedes it.
     if (this.#candidates.length > CANDIDATES_MAX) this.#candidates.shift();
     return candidate;
@@ -97,13 +102,27 @@ export class PendingFile {
     return candidate?.file === undefined ? candidate : undefined;
   }
 
+  /** Records that the file cannot be settled, and that `newest` is the highest ballot of the replicas that are left. */
+  leaveInDoubt(newest: Ballot, left: readonly NodeNumber[]): void {
+    const candidate = this.#candidates.find(({ ballot }) => compareBallots(ballot, newest) === 0);
+    if (candidate !== undefined && candidate.file === undefined) return; // its head is unreadable
+    this.doubtful = candidate?.file;
+    this.doubtedBy = left;
+  }
+
   /** The catalogue has this ballot now, so all ballots up to it are done. Returns true if none is left. */
   settledThrough(ballot: Ballot, nowMs: number): boolean {
     if (this.listed === undefined || compareBallots(ballot, this.listed) > 0) this.listed = ballot;
     const before = this.#candidates.length;
     this.#candidates = this.#candidates.filter((candidate) => compareBallots(candidate.ballot, ballot) > 0);
     if (this.#candidates.length < before) this.sinceMs = nowMs;
+    if (this.doubtful !== undefined && this.hasSettled(this.doubtful.ballot)) this.doubtful = undefined;
     return this.#candidates.length === 0;
+  }
+
+  /** True if listings show this ballot or a higher one, even if that is in doubt. */
+  shows(ballot: Ballot): boolean {
+    return this.hasSettled(ballot) || (this.doubtful !== undefined && compareBallots(ballot, this.doubtful.ballot) <= 0);
   }
 
   /** True if a log entry with this ballot no longer holds back the log's cursor. */

@@ -18,6 +18,8 @@ export interface Nodes {
   isUp(number: NodeNumber): boolean;
   /** True if the node is up and is not held back by flap damping. */
   isSteady(number: NodeNumber): boolean;
+  /** True if the node does not answer this SuperNode now. Unlike the map, this is current even if no SuperNode leads. */
+  isAway(number: NodeNumber): boolean;
   /** Like Session.call. @throws QdfsError NODE_UNREACHABLE, NODE_SILENT, OVERLOADED, or the node's answer */
   call(number: NodeNumber, configuration: number, body: RequestBody, timeoutMs: number): Promise<AnswerBody>;
   /** Like `call`, but waits briefly for a node that has just started, which counts as up before its session has reconnected. */
@@ -70,6 +72,10 @@ export class DialedNodes implements Nodes {
 
   isSteady(number: NodeNumber): boolean {
     return this.isUp(number) && this.node(number)?.held !== true;
+  }
+
+  isAway(number: NodeNumber): boolean {
+    return this.#session(number).state !== "ready";
   }
 
   async call(number: NodeNumber, configuration: number, body: RequestBody, timeoutMs: number): Promise<AnswerBody> {

@@ -13,6 +13,8 @@ Guarantees
   old version in a bucket with versioning takes two steps: a restore can still succeed until the deletion has finished.
 * When a put returns, the file is on stable storage (fsync) at W DataNodes.
 * If fewer than R or W replicas of a file can be reached, an operation on it fails and says why.
+* While R replicas can be reached, but not W, a file that was being written when the others failed may be unreadable. Listings
+  and settings then show such a change, although it may still be undone if it was never acknowledged.
 * If the outcome of an operation cannot be known, the error says so.
 * A listing shows every put that had returned before it began. If too few DataNodes answer, it shows what is known, and fails.
 * No file is lost if the disks of all SuperNodes are lost.

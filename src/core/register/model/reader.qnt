@@ -1,5 +1,5 @@
 /// The fast read (P11, src/core/register/reader.ts). R answers decide it, or more. If it stays undecided, a coordinator settles the
-/// file.
+/// file. A reader that accepts doubt may stop at any R answers instead (P73), so they must show all that clients were told.
 module reader {
   import words.* from "./words"
   import checks.* from "./checks"
@@ -32,6 +32,10 @@ module reader {
         tell({ ...s, reading: { ...s.reading, active: false, answers: Map() } }, best.head.log, s.reading.mustSee,
           "I4 a read is older than what was known"),
         best.ballot, best.head)
-    else { ...s, reading: { ...s.reading, answers: answers } }
+    else {
+      val lacksKnown = best.head.log.length() < s.reading.mustSee and not(s.rules.erase)
+      blame({ ...s, reading: { ...s.reading, answers: answers } }, counted(s.rules, sets, answers.keys(), readNeed) and lacksKnown,
+        "P73 a value in doubt is older than what was known")
+    }
   }
 }

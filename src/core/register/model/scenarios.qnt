@@ -61,6 +61,13 @@ module scenarios {
     replacing({ nodes: Set(1, 2, 3), w: 3, r: 2 }, { nodes: Set(1, 2, 4), w: 2, r: 2 }),
     replacing({ nodes: Set(1, 2, 3, 5), w: 3, r: 2 }, { nodes: Set(1, 2, 4), w: 2, r: 2 }))
 
+  /// Nodes 3 and 4 of four die at once, which the default layout of four disks must survive.
+  pure val FOUR: ReplicaSet = { nodes: Set(1, 2, 3, 4), w: 3, r: 2 }
+  pure val TWO_REPLACED: int -> Configuration = {
+    val after = { ...FOUR, nodes: Set(1, 2, 5, 6) }
+    Map(1 -> Set(FOUR), 2 -> Set(survivorsOf(FOUR, Set(3, 4)), after), 3 -> Set(after))
+  }
+
   /// Node 1 comes back as another incarnation (P35). With R = 1 or R = N, the others cannot shut out the old incarnation.
   pure def returning(n: int, w: int, r: int): int -> Configuration = Map(
     1 -> Set({ nodes: 1.to(n), w: w, r: r }), 3 -> Set({ nodes: 2.to(n).union(Set(NEW_RUN)), w: w, r: r }))
@@ -152,6 +159,7 @@ module scenarios {
     nondet c = REPLACEMENTS.oneOf()
     s' = begin({ ...FOLDED, ahead: true, carry: true, dead: Set(3), configurations: c }, MIXED)
   }
+  action initTwoDead = s' = begin({ ...FOLDED, dead: Set(3, 4), configurations: TWO_REPLACED }, MIXED)
   action initEntering = { nondet c = RETURNS.oneOf() s' = begin({ ...SOUND, configurations: c }, MIXED) }
   action initEnteringFolded = {
     nondet c = RETURNS.oneOf()

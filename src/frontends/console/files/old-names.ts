@@ -6,7 +6,7 @@ import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts"
 import { ROOT } from "../../../core/base/path.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
 import { moveOf } from "../../../core/wire/rename-record.ts";
-import { keptVersions, storedVersions } from "../../buckets/versions.ts";
+import { forListing, keptVersions, storedVersions } from "../../buckets/versions.ts";
 
 export interface OldName {
   readonly path: string;
@@ -47,7 +47,7 @@ async function movesIn(client: Client): Promise<ReadonlyMap<string, readonly { p
     const paths: string[] = [];
     for await (const { path, moved } of client.trash(prefix, { withMoved: true })) if (moved) paths.push(path);
     await forEachConcurrently(paths, FILES_IN_FLIGHT, async (path) => {
-      const [end] = await keptVersions({ client }, path, { limit: 1 });
+      const [end] = await keptVersions(forListing({ client }), path, { limit: 1 });
       const move = end && moveOf(end);
       if (end && move) moves.push({ fileId: move.fileId, path, version: end.version });
     });

@@ -4,7 +4,7 @@ import { isKept, type Periods } from "../../../core/cluster/retention/versioning
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
 import type { NameEntry } from "../../../core/wire/generated/messages.ts";
 import { labelElements, labelsOf } from "../../../core/wire/object-labels.ts";
-import { hasBegun, NULL, ownId, storedId } from "../../buckets/versions.ts";
+import { forListing, hasBegun, NULL, ownId, storedId } from "../../buckets/versions.ts";
 import { etagOf, OWNER } from "../../s3-protocol/attributes.ts";
 import { parseId, type ShownVersion, shownVersions, storedAs } from "../../s3-protocol/find-version.ts";
 import { invalidValue } from "../../s3-protocol/s3-error.ts";
@@ -83,7 +83,9 @@ async function itemsAfter(call: Call, keyMarker: string, idMarker: string, count
   if (idMarker !== "" && keyMarker.startsWith(query.get("prefix") ?? "") && commonPrefixOf(call, keyMarker) === undefined) {
     const path = nameOf({ bucket, key: keyMarker });
     const named = parseId(idMarker, "version-id-marker");
-    const below = named?.version ?? (await storedAs(call, path, versioned, NULL).next()).value?.version;
+    const below =
+      named?.version ??
+      (await storedAs({ ...forListing(call), buckets: call.buckets }, path, versioned, NULL).next()).value?.version;
     for await (const item of versionsOf(call, keyMarker, versioned, below)) if (items.push(item) === count) break;
   }
   for (let after: string | undefined = keyMarker; after !== undefined && items.length < count;) {
@@ -136,7 +138,12 @@ function prefixItem(call: Call, name: string): Item {
 }
 
 async function* versionsOf(call: Call, key: string, periods: Periods, below?: number): AsyncGenerator<Item, undefined> {
-  for await (const { id, version, isLatest } of shownVersions(call, nameOf({ ...call.request, key }), periods, below)) {
+  for await (const { id, version, isLatest } of shownVersions(
+    forListing(call),
+    nameOf({ ...call.request, key }),
+    periods,
+    below,
+  )) {
     const elements = elementsOf(call, key, { id, isLatest, writtenAtMs: version.writtenAtMs });
     // The marker uses the version number even for the null version, which may be replaced before the next page is read.
     const item = { name: key, marker: ownId(storedId(version)) };

@@ -4,7 +4,7 @@
  */
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
-import { keptVersions } from "../../buckets/versions.ts";
+import { forListing, keptVersions } from "../../buckets/versions.ts";
 import { type OperationRequest, permissionFor } from "../../iam/needs.ts";
 import { isMovedOutOfReach } from "../../iam/rename-rights.ts";
 import { headersOf, TAGGING, tagsOf } from "../../s3-protocol/attributes.ts";
@@ -49,7 +49,7 @@ async function elementsOf(call: Call, { key, versionId, version: number }: Liste
   const query = new Map(versionId === undefined ? [] : [["versionId", versionId]]);
   const request = { ...call.request, method: "HEAD", key, query, headers: new Map<string, string>() };
   const authorizer = call.authorizer.asIf({ request, operation });
-  const [version] = await keptVersions(call, nameOf(target), { below: number + 1, limit: 1 });
+  const [version] = await keptVersions(forListing(call), nameOf(target), { below: number + 1, limit: 1 });
   if (version?.version !== number) return {}; // the version was deleted after it was listed
   if (!(await authorizer.allowsFor(version, permissionFor("GetObject", target)))) return {};
   if (target.atMs !== undefined && (await isMovedOutOfReach(authorizer, target, number))) return {};

@@ -112,7 +112,7 @@ export class ViewListing {
 
   async #read(name: string): Promise<NameEntry | undefined> {
     this.#workLeft -= 1;
-    const { version: found } = await this.#query.client.versionAtTime(name, this.#query.atMs);
+    const { version: found } = await this.#query.client.versionAtTime(name, this.#query.atMs, { acceptsDoubt: true });
     if (found === undefined) return undefined;
     await this.#query.requireMaySee(name, found);
     const { sizeBytes, version, writtenAtMs, modifiedAtMs, checksum, headers } = found;
