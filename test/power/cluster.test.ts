@@ -10,6 +10,7 @@ import { realRuntime } from "../../src/adapters/runtime/runtime.ts";
 import { seededRandom } from "../../src/adapters/runtime/seeded-random.ts";
 import { type Client, connect } from "../../src/client/connect.ts";
 import { codeOf, messageOf } from "../../src/core/base/errors.ts";
+import { planProtection } from "../../src/core/cluster/capacity/protection.ts";
 import { MIB } from "../../src/core/limits.ts";
 import { LeaveStep } from "../../src/core/wire/generated/messages.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
@@ -218,10 +219,17 @@ test.skipIf(!canLosePower || !LONG).each(["plain", "encrypted"])(
   },
 );
 
-/** Resolves with what was wrong after four outages during puts of which two in five are written as shards. */
+/**
+ * Resolves with what was wrong after four outages during puts of which two in five are written as shards. The cluster has the
+ * quorum of a new store with this code.
+ */
 async function loseUnderDirectPuts(disks: PowerDisks, k: number, m: number): Promise<readonly string[]> {
   const nodes = Array.from({ length: k + m }, (_, index) => `dn${index + 1}`);
-  await using cluster = await startOn(disks, nodes);
+  const { n, w, r } = planProtection(
+    nodes.map(() => ({})),
+    { failures: m },
+  ).quorum;
+  await using cluster = await startOn(disks, nodes, { quorum: `n=${n},w=${w},r=${r}` });
   await cluster.ok(["storage", "set", `${k}+${m}`, "--accept-risk", "--until-done"]);
   return await withClient(cluster.nodes, async (client) => {
     const medium = { sizesBytes: [(k * MIB) / 2, (k * MIB) / 2 + 1], share: 0.4 };
@@ -233,11 +241,14 @@ async function loseUnderDirectPuts(disks: PowerDisks, k: number, m: number): Pro
   });
 }
 
-for (const k of [2, 4])
-  test.skipIf(!canLosePower || !LONG)(`power loss during puts with the default ${k}+2 loses no acknowledged put`, async () => {
-    await using disks = new PowerDisks();
-    expect(await loseUnderDirectPuts(disks, k, 2)).toEqual([]);
-  });
+for (const k of [2, 3, 4])
+  test.skipIf(!canLosePower || !LONG)(
+    `power loss with the default layout of ${k + 2} disks loses no acknowledged put`,
+    async () => {
+      await using disks = new PowerDisks();
+      expect(await loseUnderDirectPuts(disks, k, 2)).toEqual([]);
+    },
+  );
 
 test.skipIf(!canLosePower || !LONG)("the test of direct shards fails when flushes of the shards do nothing", async () => {
   await using disks = new PowerDisks();

@@ -46,6 +46,7 @@ export class MemberFaults {
       return undefined;
     },
     dead: ({ forMs, choices: [whom] }) => this.#dieForGood(this.#processes.dataHost(whom), forMs),
+    loss: (fault) => this.#loseAtOnce(fault),
     away: ({ choices: [whom] }) => {
       this.#departures.leave(this.#processes.dataHost(whom));
       return undefined; // it returns when the faults end
@@ -79,6 +80,18 @@ export class MemberFaults {
     for (let flip = 0; flip < FLIPS; flip += 1)
       this.#disks.inject["bit-flip"]({ ...fault, choices: [fault.choices[0], flip / FLIPS, flip / FLIPS, 0] });
     this.#setQuorum(ONE_COPY);
+    return undefined;
+  }
+
+  /** As many disks as the layout allows are lost at once. Their operator adds new ones, and never accepts a loss. */
+  #loseAtOnce({ forMs, choices: [first, spread] }: PlannedFault): undefined {
+    const { lost, damaged, quorums } = this.#disks;
+    const hosts = this.#processes.dispensableHosts(first, spread);
+    if (lost + hosts.length > this.#disks.mayLose(quorums) || damaged.size > 0) return undefined;
+    for (const host of hosts) {
+      this.#departures.lose(host, forMs);
+      this.#cluster.startDataNode(this.#cluster.addDataHost());
+    }
     return undefined;
   }
 

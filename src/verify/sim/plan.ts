@@ -5,6 +5,7 @@
 
 import { seededRandom } from "../../adapters/runtime/seeded-random.ts";
 import { QdfsError } from "../../core/base/errors.ts";
+import { planProtection } from "../../core/cluster/capacity/protection.ts";
 import type { Code } from "../../core/cluster/capacity/storage.ts";
 import { REPLICAS_MAX } from "../../core/limits.ts";
 import type { Random } from "../../core/ports.ts";
@@ -210,9 +211,16 @@ export function planOf(options: PlanOptions): Plan {
 }
 
 function recipeOf({ seed, recipe = RECIPE_DEFAULT }: PlanOptions): Recipe | undefined {
-  if (recipe !== ALL_RECIPES && recipe !== CODED_RECIPES) return findRecipe(recipe);
-  const recipes = RECIPES.filter(({ codes }) => recipe === ALL_RECIPES || codes !== undefined);
-  return pick(recipes, stream(seed, "recipe").unit());
+  const recipes = RECIPES.filter(({ codes, layouts }) => recipe === ALL_RECIPES || (codes ?? layouts) !== undefined);
+  const isDrawn = recipe === ALL_RECIPES || recipe === CODED_RECIPES;
+  const found = isDrawn ? pick(recipes, stream(seed, "recipe").unit()) : findRecipe(recipe);
+  if (found?.layouts === undefined) return found;
+  const { disks, failures } = pick(found.layouts, stream(seed, "layout").unit());
+  const { quorum, codes } = planProtection(
+    Array.from({ length: disks }, () => ({})),
+    { failures },
+  );
+  return { ...found, quorum, codes: codes.slice(0, 1) };
 }
 
 /** Any legal N, R and W. Majorities are the most frequent. */
@@ -256,6 +264,7 @@ function shapeOf({ seed, nodes: wanted }: PlanOptions, recipe: Recipe): ClusterS
     ...(recipe.checksWindow && { checksWindow: true, machines: MACHINE_LAYOUTS[0] }),
     ...(collectsGarbage && { garbage: garbageOf(stream(seed, "garbage")) }),
     stagesChunks: !recipe.mounts,
+    checksOutage: recipe.checksOutage,
     upgrades: recipe.upgrades,
     versioned: recipe.versioned,
     purges: recipe.purges,
@@ -387,7 +396,7 @@ function faultsOf(seed: number, recipe: Recipe, lastsMs: number): PlannedFault[]
   const kindOf = (own: Random): FaultKind => weighted(weights, ([, weight]) => weight, own)[0];
   const faults = Array.from({ length: count }, (_, index) => planned(index, kindOf));
   if (recipe.superNodes) return faults; // the mistakes below are made with a single SuperNode
-  if (recipe.mounts) return faults; // the mistakes below may also take the quorum away for longer than a mount's timeout
+  if (recipe.mounts || recipe.checksOutage) return faults; // the mistakes below may take the quorum away for too long
   const mistake = stream(seed, "mistake");
   return mistake.unit() < MISTAKE_SHARE ? [...faults, planned(count, () => pick(COPY_FAULTS, mistake.unit()))] : faults;
 }

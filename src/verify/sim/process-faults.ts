@@ -23,6 +23,16 @@ export class ProcessFaults {
     return pick(this.#cluster.dataHosts, choice);
   }
 
+  /** As many DataNodes as reads can do without, which are next to each other or spread out. */
+  dispensableHosts(first: number, spread: number): readonly DataHost[] {
+    const { dataHosts, map } = this.#cluster;
+    const others = [...dataHosts];
+    const count = Math.min(map.policy.n - map.policy.r, dataHosts.length);
+    return Array.from({ length: count }, (_, at) =>
+      others.splice(Math.floor(((first + at * spread) % 1) * others.length), 1),
+    ).flat();
+  }
+
   restart(host: DataHost): void {
     if (host.proc === undefined) this.#cluster.startDataNode(host);
   }
@@ -49,6 +59,16 @@ export class ProcessFaults {
       for (const host of dataHosts) this.#cluster.kill(host, how < 0.5 ? "kill" : "power");
       return () => {
         for (const host of dataHosts) this.restart(host);
+      };
+    },
+    outage: ({ choices: [first, spread, how, others] }) => {
+      const failed = this.dispensableHosts(first, spread);
+      // In a crash of the whole machine, the other DataNodes lose their newest chosen marks.
+      const struck = others < 0.5 ? failed : [...this.#cluster.dataHosts];
+      for (const host of struck) this.#cluster.kill(host, how < 0.5 ? "kill" : "power");
+      for (const host of struck) if (!failed.includes(host)) this.restart(host);
+      return () => {
+        for (const host of failed) this.restart(host);
       };
     },
     freeze: ({ choices: [whom] }) => this.freeze(this.dataHost(whom)),

@@ -61,6 +61,8 @@ const FAULT_KINDS = [
   "vm-pause",
   "last-copy",
   "upgrade",
+  "outage",
+  "loss",
 ] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 /** Mistakes that operators make with data directories. */
@@ -78,6 +80,12 @@ export interface LinkQuality {
   /** Share of the messages that take up to `slowMs` longer, so that others overtake them. */
   readonly slowShare: number;
   readonly slowMs: number;
+}
+
+export interface Layout {
+  readonly disks: number;
+  /** How many of them may fail. */
+  readonly failures: number;
 }
 
 export interface Recipe {
@@ -127,6 +135,10 @@ export interface Recipe {
   readonly mostlyReads?: boolean;
   /** Erasure codes, of which each seed uses one or two. `spare` then counts from k+m. */
   readonly codes?: readonly Code[];
+  /** Each seed has the quorum and the code of a new store on one of these numbers of disks, instead of `quorum` and `codes`. */
+  readonly layouts?: readonly Layout[];
+  /** The only fault is an outage, during which a client checks what the layout promises (outage-check.ts). */
+  readonly checksOutage?: boolean;
   /** Clients write shards directly. Garbage is then collected in only some runs, so that faulty chunks last in the others. */
   readonly directShards?: boolean;
   /** Puts ask for large chunks, as those of S3 do. */
@@ -181,6 +193,20 @@ const CODED = {
   links: { dropShare: 0.01, duplicateShare: 0.03, slowShare: 0.1, slowMs: 300 },
   faults: [3, 9],
   spare: [0, 0],
+} as const;
+/** Large clusters cost much more time, so they are rare. */
+const LAYOUTS: readonly Layout[] = [
+  ...[4, 4, 4, 4, 4, 5, 5, 6, 6].map((disks) => ({ disks, failures: 2 })),
+  { disks: 6, failures: 3 },
+  { disks: 7, failures: 3 },
+];
+const LAID_OUT = {
+  ...CODED,
+  layouts: LAYOUTS,
+  directShards: true,
+  operations: 40,
+  chunkedShare: 0.25,
+  pacesMs: [30, 100],
 } as const;
 const STRIPES = { ambush: 5, crash: 1, "power-loss": 1, "death-at-await": 1, isolate: 1, "one-way": 1, freeze: 1 } as const;
 
@@ -765,6 +791,24 @@ export const RECIPES: readonly Recipe[] = [
     chunkedShare: 0.6,
     spare: [0, 1],
     quorum: { n: 2, w: 2, r: 1 },
+  },
+  {
+    ...LAID_OUT,
+    name: "layouts",
+    summary: "stores on four to seven disks have as many disks down or lost at once as they allow, with crashes and cuts",
+    weights: { outage: 6, loss: 2, ...DEATHS, isolate: 1, split: 1, freeze: 1, "supernode-crash": 1, "catalogue-loss": 1 },
+    faults: [2, 6],
+    garbage: true,
+  },
+  {
+    ...LAID_OUT,
+    name: "outages",
+    summary: "stores on four to seven disks must serve files, listings and settings without as many disks as they allow",
+    weights: { outage: 1 },
+    faults: [1, 1],
+    lastsMs: [600_000],
+    links: GOOD_LINKS,
+    checksOutage: true,
   },
 ];
 

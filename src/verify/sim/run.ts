@@ -32,6 +32,7 @@ import { checkWindow } from "./invariants/window.ts";
 import { checkLowDisks } from "./low-disks.ts";
 import { MountWorkload } from "./mounts/workload.ts";
 import { DIRECTORY, listAll, type OperationContext, read, start } from "./operations.ts";
+import { OutageCheck } from "./outage-check.ts";
 import { type Plan, type PlannedOperation, stream, TAKE_OVERS_MS } from "./plan.ts";
 import { type FaultKind, GOOD_LINKS } from "./recipes.ts";
 import { Recorder } from "./recorder.ts";
@@ -236,6 +237,7 @@ class Run {
     if (this.#plan.shape.versioned) this.#enableVersioning();
     // With several SuperNodes, the operator is at work already.
     if (this.#plan.shape.restAfterMs !== undefined && this.#several === undefined) this.#rests.reach();
+    const outage = this.#plan.shape.checksOutage ? new OutageCheck(parts) : undefined;
     workload.begin();
     if (this.#plan.shape.reports) {
       this.#several?.operator.retire();
@@ -261,6 +263,7 @@ class Run {
     if (this.#several === undefined) runtime.advanceUntil(() => workload.done, WORK_MS_MAX);
     else runtime.advance(TAKE_OVERS_MS + LAST_TAKE_OVER_MS);
     this.#several?.operator.stop();
+    outage?.check();
     this.#faults.end();
     if (!this.#ends(workload)) {
       this.#violations.found(

@@ -26,4 +26,4 @@ test.if(LONG)(`${SEEDS} seeds of all recipes hold`, async () => {
 });
 
 test("a drained DataNode with an old map raises no alarm about the shards that were collected", () =>
-  expectClean({ seed: 11_602_620, recipe: "all" }));
+  expectClean({ seed: 11_602_620, recipe: "shard-moves" }));
