@@ -190,11 +190,12 @@ function drawServers(kind: DrawnKind, options: FaultPlanOptions, random: Random,
   }
 }
 
-/** Usually one, sometimes two, seldom all. */
+/** Usually one, sometimes from two up to half of them, seldom all. */
 function drawVictims(servers: readonly ServerName[], random: Random): readonly ServerName[] {
   const shuffled = servers.map((server) => ({ server, key: random.unit() })).sort((a, b) => a.key - b.key);
   const drawn = random.unit();
-  return shuffled.slice(0, drawn < 0.75 ? 1 : drawn < 0.93 ? 2 : servers.length).map(({ server }) => server);
+  const several = 2 + Math.floor(((drawn - 0.75) / 0.18) * Math.max(1, Math.floor(servers.length / 2) - 1));
+  return shuffled.slice(0, drawn < 0.75 ? 1 : drawn < 0.93 ? several : servers.length).map(({ server }) => server);
 }
 
 function drawLength(random: Random): number {

@@ -11,6 +11,8 @@ export interface ChaosPlan {
   readonly durationMs: number;
   readonly supernodes: number;
   readonly nodes: number;
+  /** Among how many machines the DataNodes are divided. Undefined: they are on one. */
+  readonly machines?: number | undefined;
   /** The number of S3 gateways. With 0, there is no S3 load. */
   readonly gateways: number;
   /** As on the command line. Undefined means the default. */
@@ -31,6 +33,7 @@ export interface PlanFlags {
   readonly duration?: string | undefined;
   readonly supernodes?: string | undefined;
   readonly nodes?: string | undefined;
+  readonly machines?: string | undefined;
   readonly gateways?: string | undefined;
   readonly quorum?: string | undefined;
   readonly faults?: string | undefined;
@@ -66,11 +69,13 @@ export function chaosPlanOf(flags: PlanFlags, drawnSeed: number): ChaosPlan {
   if (durationMs < 1 || durationMs > DURATION_MS_MAX)
     throw new QdfsError("BAD_USAGE", "--duration must be more than 0 and at most 7d");
   const gateways = parseCount(flags.gateways ?? PLAN_DEFAULTS.gateways, "--gateways", 0, GATEWAYS_MAX);
+  const nodes = parseCount(flags.nodes ?? PLAN_DEFAULTS.nodes, "--nodes", 1, NODES_MAX);
   return {
     seed: flags.seed === undefined ? drawnSeed : parseCount(flags.seed, "--seed", 0, SEED_MAX),
     durationMs,
     supernodes: parseCount(flags.supernodes ?? PLAN_DEFAULTS.supernodes, "--supernodes", 1, SUPERNODES_MAX),
-    nodes: parseCount(flags.nodes ?? PLAN_DEFAULTS.nodes, "--nodes", 1, NODES_MAX),
+    nodes,
+    machines: flags.machines === undefined ? undefined : parseCount(flags.machines, "--machines", 1, nodes),
     gateways,
     quorum: flags.quorum,
     faults: faultsOf(flags.faults, gateways),

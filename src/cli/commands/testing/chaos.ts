@@ -53,7 +53,11 @@ export class ChaosCommand extends QdfsCommand {
       ],
       ["Three SuperNodes, which fail over to each other", "$0 chaos --duration 60s --supernodes 3"],
       ["Also check S3, through three gateways", "$0 chaos --duration 60s --gateways 3"],
-      ["The erasure code of a new store on six disks", "$0 chaos --duration 60s --nodes 6 --storage 4+2"],
+      ["A new store on six disks", "$0 chaos --duration 60s --nodes 6 --supernodes 5 --quorum majority,n=5 --storage 4+2"],
+      [
+        "A new store on four machines with one disk each",
+        "$0 chaos --duration 60s --nodes 4 --machines 4 --supernodes 3 --quorum n=4,w=3,r=2 --storage 2+2",
+      ],
       [
         "Also check that status and health checks report outages correctly",
         "$0 chaos --duration 10s --supernodes 3 --nodes 4 --outages 4",
@@ -70,6 +74,9 @@ export class ChaosCommand extends QdfsCommand {
     description: `K number of SuperNodes (default: ${PLAN_DEFAULTS.supernodes})`,
   });
   readonly nodes = Option.String("--nodes", { description: `K number of DataNodes (default: ${PLAN_DEFAULTS.nodes})` });
+  readonly machines = Option.String("--machines", {
+    description: "K divide the DataNodes among this many host IDs, which count as machines (default: 1)",
+  });
   readonly gateways = Option.String("--gateways", {
     description: `K also check an S3 load through this many gateways (default: ${PLAN_DEFAULTS.gateways})`,
   });

@@ -39,11 +39,12 @@ export class ChaosRun {
     this.#history = new LineFile(join(dir, HISTORY_FILE));
     this.#s3History = plan.gateways > 0 ? new LineFile(join(dir, S3_HISTORY_FILE)) : undefined;
     this.#servers = new LineFile(join(dir, SERVERS_FILE));
-    const { supernodes, nodes, quorum, faults } = plan;
+    const { supernodes, nodes, machines, quorum, faults } = plan;
     this.#cluster = new ProcessCluster({
       dir,
       supernodes,
       nodes,
+      machines,
       quorum,
       wantsSmallDisk: faults.includes("disk-full") || plan.outages > 0,
       log: (line) => this.#servers.write(`${this.#elapsed()}  ${line}`),

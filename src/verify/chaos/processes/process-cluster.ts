@@ -35,6 +35,8 @@ export interface ProcessClusterOptions {
   readonly dir: string;
   readonly supernodes: number;
   readonly nodes: number;
+  /** The DataNodes take turns to claim one of so many machines. Undefined: all name this machine. */
+  readonly machines?: number | undefined;
   /** Undefined: the SuperNode's default. */
   readonly quorum: string | undefined;
   /** Put one DataNode on a disk that can be filled, if this machine allows it. */
@@ -115,13 +117,14 @@ export class ProcessCluster implements ClusterUnderTest {
 
   /** Starts the SuperNodes, then the DataNodes. Resolves when all of them serve. @throws QdfsError */
   async startAll(): Promise<void> {
-    const { quorum, nodes } = this.#options;
+    const { quorum, nodes, machines } = this.#options;
     const [first = SUPERNODE, ...others] = this.supernodes;
     const flags = ["--expect", String(nodes), ...(quorum === undefined ? [] : ["--quorum", quorum])];
     await this.#add(first, flags);
     for (const name of others) await this.#add(name, [...flags, "--join", this.#member(first).address]);
-    for (const name of this.nodes) {
-      const id = await this.#add(name, ["--supernode", this.#member(first).address]);
+    for (const [at, name] of this.nodes.entries()) {
+      const machine = machines === undefined ? [] : ["--host-id", `machine-${(at % machines) + 1}`];
+      const id = await this.#add(name, ["--supernode", this.#member(first).address, ...machine]);
       assert(id === name, "DataNodes that start one by one get their numbers in that order");
     }
   }
