@@ -10,6 +10,11 @@ import { SeveralDisks } from "./several-disks.ts";
 const ANNA = { accessKey: "anna", secretKey: "annas-password" };
 /** With this many names, some are certain to be in a partition that has lost its quorum. */
 const PROBES = 300;
+/**
+ * Replicas store that a value is chosen shortly after its put is acknowledged. Until then, the object counts as being written,
+ * and two of four disks may be unable to read it after a crash.
+ */
+const MARKS_MS = 3_000;
 
 /** Whether a put of one of many names is refused. */
 async function refusesSomePut({ s3 }: SeveralDisks): Promise<boolean> {
@@ -49,6 +54,7 @@ for (const disks of [3, 4, 5, 6, 7, 8, 9, 12])
 
     // The first disks have the SuperNodes, so their loss is the worst case.
     for (let failed = 1; failed <= reads; failed++) {
+      await Bun.sleep(MARKS_MS);
       await store.takeAway(failed);
       // A restart empties the gateway's caches of settings and users.
       if (failed === reads) await store.boot();
