@@ -47,6 +47,8 @@ const OTHERS = /^\/minio\/(?:v2\/metrics\/(?:bucket|resource)$|metrics\/v3(?:\/|
 
 /** The labels that have names which the owner has chosen. */
 const NAMING_LABELS: readonly string[] = ["bucket", "target", "webhook"];
+/** With so many bytes of a keyed hash, two of a thousand names get the same number in one of two million stores. */
+const NUMBER_BYTES = 5;
 
 export interface MetricsAccess {
   /** Everybody may read the metrics. */
@@ -135,7 +137,10 @@ export class ClusterMetrics {
   async answerLocally(bearer: string | undefined, arrival: () => Arrival): Promise<TextAnswer> {
     if (this.#parts.isPublic || bearer !== undefined) return await this.#answer(OF_GATEWAY, bearer, arrival);
     const { status, text } = await this.#ofGateway();
-    return { status, text: withNumberedLabels(text, NAMING_LABELS) };
+    // A name's number must not depend on the other names, on the gateway that answers, or on a restart.
+    const { clusterId } = this.#parts.client.map;
+    const numberOf = (name: string): number => createHmac("sha256", clusterId).update(name).digest().readUIntBE(0, NUMBER_BYTES);
+    return { status, text: withNumberedLabels(text, NAMING_LABELS, numberOf) };
   }
 
   async #ofGateway(): Promise<TextAnswer> {

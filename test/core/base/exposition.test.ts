@@ -51,6 +51,6 @@ test("a histogram counts what is at or below each bound, in seconds", () => {
 
 test("labels with names get numbers, also if a name has quotes, and other labels stay", () => {
   const text = 'a{bucket="x\\",kind=\\"y"} 1\nb{kind="get",bucket="z"} 2\nc{target="/mnt",bucket="z"} 3\n';
-  const numbered = 'a{bucket="#1"} 1\nb{kind="get",bucket="#2"} 2\nc{target="#1",bucket="#2"} 3\n';
-  expect(withNumberedLabels(text, ["bucket", "target"])).toBe(numbered);
+  const numbered = 'a{bucket="#12"} 1\nb{kind="get",bucket="#1"} 2\nc{target="#4",bucket="#1"} 3\n';
+  expect(withNumberedLabels(text, ["bucket", "target"], ({ length }) => length)).toBe(numbered);
 });

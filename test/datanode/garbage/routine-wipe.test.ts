@@ -26,7 +26,9 @@ function wiperWith({ hasClients = false, stepCount = 3, exist = false }) {
     Object.assign(disk, { stepsLeft: disk.stepsLeft - 1, busyMs: disk.busyMs + STEP_MS });
     return "advanced";
   };
-  const touch = async () => void (disk.touches += 1);
+  const touch = async () => {
+    disk.touches += 1;
+  };
   const unchosen: string[] = [];
   const replica = {
     hasTrims: false,

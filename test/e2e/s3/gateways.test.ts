@@ -50,7 +50,8 @@ describe.if(IS_LINUX)("`qdfs server --gateways 3`", () => {
     expect(await distinct(() => statusOf("HEAD", "/data/a"))).toEqual([200]);
     expect(await distinct(() => metric(HEADS))).toEqual([MANY]);
     expect(await distinct(() => metric('qdfs_s3_requests_total{operation="HeadObject"}'))).toEqual([MANY]);
-    expect(await distinct(() => metric('qdfs_bucket_requests_total{bucket="#1"}'))).toEqual([MANY + 1]);
+    const [ofBucket] = /^qdfs_bucket_requests_total\S+/m.exec(await (await fetch(`${server.endpoint}/.metrics`)).text()) ?? [];
+    expect(await distinct(() => metric(ofBucket))).toEqual([MANY + 1]);
     expect(await metric("qdfs_s3_gateways")).toBe(3);
     expect(await metric("process_start_time_seconds")).toBeLessThan(Date.now() / 1_000);
   });

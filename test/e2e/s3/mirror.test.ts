@@ -202,7 +202,7 @@ test.if(LONG)(
     for (const command of ["status", "doctor"])
       expect((await cluster.ok([command], at)).stdout.toString()).toContain("complete as of");
     const metrics = async () => await (await fetch(`${ready.s3.endpoint}/.metrics`)).text();
-    await until(async () => (await metrics()).includes('qdfs_mirror_age_seconds{bucket="#1"}'), "the metrics have the age");
+    await until(async () => (await metrics()).includes('qdfs_mirror_age_seconds{bucket="#'), "the metrics have the age");
     const [own] = await cluster.rows(["key", "create", "--role", "writer"], at);
     const write = () =>
       s3Of(stack, ready.s3.endpoint, own).send(new PutObjectCommand({ Bucket: "photos", Key: "1", Body: "new" }));

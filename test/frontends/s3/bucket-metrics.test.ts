@@ -1,4 +1,5 @@
 import { expect, spyOn, test } from "bun:test";
+import { createHmac } from "node:crypto";
 import { BucketMetrics } from "../../../src/frontends/s3/bucket-metrics.ts";
 import { until } from "../../support/patience.ts";
 import { openSite } from "./mirror/site.ts";
@@ -25,6 +26,19 @@ test("MinIO's URLs have the usage of buckets under MinIO's names, and need the t
   }
 });
 
+test("a bucket keeps its number in /.metrics when another bucket comes before it", async () => {
+  await using s3 = await ServedS3.start();
+  const numbers = async () => new Set((await (await fetch(`${s3.gateway.endpoint}/.metrics`)).text()).match(/bucket="#\d+"/g));
+  const labelOf = (name: string) =>
+    `bucket="#${createHmac("sha256", s3.client.map.clusterId).update(name).digest().readUIntBE(0, 5)}"`;
+  for (const name of ["payroll", "archive"]) {
+    await s3.send("PUT", `/${name}`);
+    await s3.send("PUT", `/${name}/a`, "12345");
+    await until(async () => (await numbers()).has(labelOf(name)));
+  }
+  expect(await numbers()).toEqual(new Set(["payroll", "archive"].map(labelOf)));
+});
+
 test("/.metrics has the names of buckets only for the token or with public metrics, and nothing for a proxy's client", async () => {
   for (const isPublic of [false, true]) {
     await using s3 = await ServedS3.start({ metricsAccess: { token: "right", isPublic } });
@@ -35,7 +49,7 @@ test("/.metrics has the names of buckets only for the token or with public metri
     await until(async () => (await (await get({ authorization: "Bearer right" })).text()).includes(named));
     for (const headers of [{}, { host: "rebound.example" }]) {
       const text = await (await get(headers)).text();
-      expect(text).toContain(isPublic ? named : 'qdfs_bucket_used_bytes{bucket="#1"} 5');
+      expect(text).toMatch(isPublic ? named : /qdfs_bucket_used_bytes\{bucket="#\d+"\} 5/);
       expect(text.includes("payroll")).toBe(isPublic);
     }
     expect((await get({ authorization: "Bearer wrong" })).ok).toBe(isPublic);

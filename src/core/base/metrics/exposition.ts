@@ -101,18 +101,12 @@ export function sumExpositions(texts: readonly string[], unsummed?: RegExp): str
   return [...families.values()].map(({ comments, samples }) => comments + [...samples].map(lineOf).join("")).join("");
 }
 
-/**
- * Replaces the values of these labels with numbers, as in `bucket="#1"`. Within one text, equal values get equal numbers, so
- * rules that combine several metrics still work.
- */
-export function withNumberedLabels(text: string, labels: readonly string[]): string {
-  const numbers = new Map(labels.map((label) => [label, new Map<string, number>()]));
-  return text.replace(/(?<=[{,])(\w+)="((?:[^"\\\n]|\\.)*)"/g, (pair: string, label: string, value: string) => {
-    const known = numbers.get(label);
-    if (known === undefined) return pair;
-    if (!known.has(value)) known.set(value, known.size + 1);
-    return `${label}="#${known.get(value)}"`;
-  });
+/** Replaces the values of these labels with their numbers, as in `bucket="#1"`. */
+export function withNumberedLabels(text: string, labels: readonly string[], numberOf: (value: string) => number): string {
+  const numbers = new Map<string, number>();
+  return text.replace(/(?<=[{,])(\w+)="((?:[^"\\\n]|\\.)*)"/g, (pair: string, label: string, value: string) =>
+    labels.includes(label) ? `${label}="#${numbers.getOrInsertComputed(value, numberOf)}"` : pair,
+  );
 }
 
 /** Only the counters and histograms, which still count after their process has ended. */
