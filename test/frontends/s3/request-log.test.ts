@@ -130,6 +130,13 @@ test.if(LONG)("the logs name each change and its new value", async () => {
   await root.call("POST bucket-policy", { name: "vault" }, { text: "never-logged" });
   await s3.send("PUT", "/vault/a?legal-hold", "<LegalHold><Status>ON</Status></LegalHold>");
   await s3.send("PUT", "/vault/b", "", { "x-amz-object-lock-legal-hold": "ON" });
+  await s3.send("PUT", "/vault/c", "", { "x-amz-tagging": "patient=never-logged" });
+  await s3.send(
+    "PUT",
+    "/vault/c?tagging",
+    "<Tagging><TagSet><Tag><Key>ward</Key><Value>never-logged</Value></Tag></TagSet></Tagging>",
+  );
+  await root.call("POST tags", { path: "/vault/c", current: "1" }, [["bed", "never-logged"]]);
   await root.call("POST change-user", { name: "anna" }, { "add-policy": "readwrite" });
   for (const forMs of [3_600_000, 0]) await buckets.change("vault", () => ({ keep: { forMs, isOwn: true } }), "test");
   await page.drain();
@@ -143,6 +150,9 @@ test.if(LONG)("the logs name each change and its new value", async () => {
     { value: "path=vault level=read" },
     { value: "Status=ON" },
     { value: "object-lock-legal-hold=ON" },
+    { value: 'tags=["patient"]' },
+    { value: "TagSet(Tag(Key=ward))" },
+    { value: 'tags=["bed"]' },
     { value: "add-policy=readwrite" },
   ];
   const text = readFileSync(file, "utf8");

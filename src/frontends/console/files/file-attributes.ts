@@ -5,19 +5,19 @@ import type { FileVersion } from "../../../client/types.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { storedId } from "../../buckets/versions.ts";
 import { holdOf, withoutLock } from "../../s3/gateway/locks.ts";
+import { formatTags } from "../../s3/log/request-record.ts";
 import { checkedTags, TAGGING } from "../../s3-protocol/attributes.ts";
 import { makingRoom } from "../../s3-protocol/part-checksums.ts";
 import { count, path, text } from "../buckets/query.ts";
 import { jsonIn } from "../requests/batch.ts";
 import type { UncheckedRequest } from "../requests/call.ts";
-import { recordValues } from "../requests/logged-change.ts";
 import { type Need, onObject } from "../requests/needs.ts";
 
 const TagList = v.array(v.strictTuple([v.string(), v.string()]));
 
 export async function setTags(request: UncheckedRequest): Promise<object> {
   const tags = checkedTags(await jsonIn(request.body, TagList));
-  recordValues(request.record, { tags });
+  if (request.record !== undefined) request.record.value = formatTags(tags);
   return await amend(request, "PutObjectTagging", { [TAGGING]: tags });
 }
 

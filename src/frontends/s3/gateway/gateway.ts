@@ -541,7 +541,7 @@ async function carryOut(received: Received, arrival: Arrival): Promise<S3Respons
     if (xml !== undefined && sent !== ifEmpty) validateXml(sent, xml);
     if (request.method !== "PUT") return sent; // other documents are not stored
     requireXmlText(sent);
-    recordDocument(received.record, sent);
+    recordDocument(received.record, sent, request);
     return sent;
   };
   const document: Call["document"] = (ifEmpty) => {

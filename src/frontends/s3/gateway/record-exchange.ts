@@ -7,7 +7,7 @@ import { GRANT_READ } from "../../s3-protocol/canned-acl.ts";
 import type { XmlNode } from "../../s3-protocol/parse-xml.ts";
 import { type S3Request, withHeadersOfUrl } from "../../s3-protocol/request.ts";
 import { decodedSource } from "../../s3-protocol/target.ts";
-import { type RequestRecord, targetIn } from "../log/request-record.ts";
+import { formatTags, type RequestRecord, targetIn } from "../log/request-record.ts";
 import { BYPASS, type S3Response } from "./call.ts";
 import { operationOf } from "./operations.ts";
 
@@ -56,18 +56,21 @@ export function recordExchange(
 function recordHeaders(record: RequestRecord, { headers, query }: S3Request): void {
   for (const name of LOGGED_HEADERS) {
     const value = headers.get(name) ?? query.get(name);
-    if (value !== undefined)
-      record.value = `${formatValues({ [name.replace("x-amz-", "")]: value })} ${record.value ?? ""}`.trim();
+    if (value === undefined) continue;
+    const text = name === TAGGING ? formatTags(value) : formatValues({ [name.replace("x-amz-", "")]: value });
+    record.value = `${text} ${record.value ?? ""}`.trim();
   }
 }
 
 /** Records a document that is stored as a setting, as in `Status=ON`. */
-export function recordDocument(record: RequestRecord | undefined, document: XmlNode): void {
-  if (record !== undefined) record.value = elementsIn(document);
+export function recordDocument(record: RequestRecord | undefined, document: XmlNode, { key }: S3Request): void {
+  // As in `formatTags`, the tags of an object are recorded without their values.
+  if (record !== undefined) record.value = elementsIn(document, key ? "Value" : undefined);
 }
 
-function elementsIn({ children }: XmlNode): string {
+function elementsIn({ children }: XmlNode, omitted: string | undefined): string {
   return children
-    .map((one) => (one.children.length > 0 ? `${one.name}(${elementsIn(one)})` : formatValues({ [one.name]: one.text })))
+    .filter(({ name }) => name !== omitted)
+    .map((one) => (one.children.length > 0 ? `${one.name}(${elementsIn(one, omitted)})` : formatValues({ [one.name]: one.text })))
     .join(" ");
 }

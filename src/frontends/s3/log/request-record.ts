@@ -2,6 +2,7 @@
  * What is known about one request to S3 or to the web console. Each step of the request fills in what it finds out, and
  * request-log.ts writes the result. Requests contain secrets, so only chosen parameters, headers and documents are copied.
  */
+import { formatValues } from "../../../core/access/audit-values.ts";
 import { codeOf } from "../../../core/base/errors.ts";
 import { userAuthor } from "../../../core/cluster/user-authors.ts";
 import { asS3Error, S3Error } from "../../s3-protocol/s3-error.ts";
@@ -113,6 +114,11 @@ export function outcomeOf(thrown: unknown, api: RequestRecord["api"]): Outcome {
   );
   const error = api === "console" ? (codeOf(thrown) ?? code) : code;
   return DENIALS.includes(code) ? { error, reason: message, statement } : { error };
+}
+
+/** The names of an object's tags. Their values are the user's data, which must not outlive the object in a log. */
+export function formatTags(encoded: string): string {
+  return formatValues({ tags: [...new URLSearchParams(encoded).keys()] });
 }
 
 const TARGET_PARAMETERS = ["accessKey", "user", "userOrGroup", "group", "name", "policyName"];
