@@ -11,6 +11,7 @@ import { parseKeep } from "../../../src/frontends/buckets/bucket-options.ts";
 import { checkBucketRename } from "../../../src/frontends/buckets/bucket-rename.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { ObjectWrite, protectWindow, WRITE_RULES } from "../../../src/frontends/buckets/object-writes.ts";
+import { withBucketRules } from "../../../src/frontends/buckets/rule-guard.ts";
 import { bytesUnderKeep } from "../../../src/frontends/buckets/usage.ts";
 import { storedId } from "../../../src/frontends/buckets/versions.ts";
 import { Windows } from "../../../src/frontends/buckets/windows.ts";
@@ -147,6 +148,18 @@ test.if(LONG)("only a discard or purge that reaches into the window moves it", a
   expect(await findings()).toMatchObject([{ kind: "window-closed", fix: [expect.stringContaining("kept --keep 2d ")] }]);
   await setKeep(2 * DAY_MS);
   expect(await window()).toBeDefined();
+});
+
+test("a discard that a read-only copy refuses leaves its window as it is", async () => {
+  const { client, runtime, until, codeOf, buckets, setKeep, write, numbers } = await open();
+  await setKeep(DAY_MS);
+  await write(3);
+  await until(buckets.changeEverywhere("kept", () => ({ copyOf: "http://source.invalid/kept" }), ""));
+  const [before, [, inside]] = [await until(buckets.readSettings("kept")), await until(client.versions(PATH))];
+  const windows = new Windows(withBucketRules(client, runtime), runtime);
+  expect(await codeOf(windows.discard(PATH, inside, "", () => {}))).toBe("NOT_ALLOWED");
+  expect([await until(buckets.readSettings("kept")), await numbers()]).toEqual([before, [3, 2, 1]]);
+  expect(before?.keep?.sinceMs).toBeNumber();
 });
 
 test("a discard with a token that cannot read the bucket's settings is refused only while the bucket keeps its past", async () => {
