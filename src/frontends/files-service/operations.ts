@@ -7,7 +7,7 @@ import type { Content, ExpectedVersion, ReadFacts, ReadOptions } from "../../cli
 import { NO_BYTES } from "../../core/base/bytes.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
-import { checkedDirectory } from "../../core/base/register-name.ts";
+import { checkedDirectory, markerOf } from "../../core/base/register-name.ts";
 import { namesDisk } from "../../core/cluster/membership/node-names.ts";
 import { tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
 import { INLINE_BYTES_MAX } from "../../core/limits.ts";
@@ -145,10 +145,17 @@ export class FileOperations {
     return this.#replyOf(await this.#client.stat(this.#path, readOptionsOf(request)));
   }
 
+  async #hasNames(): Promise<boolean> {
+    const marker = markerOf(checkedDirectory(this.#path));
+    await this.#client.head(marker); // refuses a caller who may not read there
+    return await this.#client.hasNamesBelow(marker);
+  }
+
   async list(request: ListFilesRequest): Promise<ListFilesReply> {
     const empty = { entries: [], nextAfter: "", incomplete: "", unconfirmed: "" };
     if (request.describeCluster) return { ...empty, cluster: await this.#cluster() };
     if (request.checkTrash) return { ...empty, inTrash: await isInTrash(this.#client, this.#path) };
+    if (request.checkNames) return { ...empty, hasNames: await this.#hasNames() };
     const { recursive, datanode, eventual, limit, after, allowIncomplete } = request;
     // This client has the server's map, whose paths the caller may not be allowed to know.
     if (namesDisk(datanode))

@@ -36,7 +36,6 @@ export async function looksLikeDirectory(client: FileAccess, output: Reporter, p
       // With --wait, the write will succeed when its replicas have started, so this question waits for them, too.
       if (isDirect(client) && client.waitsForNodes) await client.head(path);
       if (await exists(client, markerOf(path))) return true;
-      if (!isDirect(client)) throw error;
       return await client.hasNamesBelow(markerOf(path));
     });
   } catch (error) {

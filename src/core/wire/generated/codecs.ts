@@ -6254,7 +6254,7 @@ function writeFileInfo(w: DirectWriter, m: Message): void {
   if (m.headers != null) for (const key in m.headers) w.uint32(114).fork().uint32(10).string(key).uint32(18).string(m.headers[key]).ldelim();
 }
 function readListFilesRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { path: "", recursive: false, datanode: "", eventual: false, limit: 0, after: "", describeCluster: false, checkTrash: false, leftOut: false, reachMs: 0, allowIncomplete: false };
+  const m: Message = { path: "", recursive: false, datanode: "", eventual: false, limit: 0, after: "", describeCluster: false, checkTrash: false, leftOut: false, reachMs: 0, allowIncomplete: false, checkNames: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -6269,6 +6269,7 @@ function readListFilesRequest(r: StrictReader, outer: number): Message {
       case 72: m.leftOut = r.bool(); break;
       case 80: m.reachMs = r.uint32(); break;
       case 88: m.allowIncomplete = r.bool(); break;
+      case 96: m.checkNames = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -6287,9 +6288,10 @@ function writeListFilesRequest(w: DirectWriter, m: Message): void {
   if (m.leftOut != null) w.uint32(72).bool(m.leftOut);
   if (m.reachMs != null) w.uint32(80).uint32(m.reachMs);
   if (m.allowIncomplete != null) w.uint32(88).bool(m.allowIncomplete);
+  if (m.checkNames != null) w.uint32(96).bool(m.checkNames);
 }
 function readListFilesReply(r: StrictReader, outer: number): Message {
-  const m: Message = { entries: [], nextAfter: "", incomplete: "", unconfirmed: "", ageMs: 0, cluster: null, inTrash: false, leftOut: [] };
+  const m: Message = { entries: [], nextAfter: "", incomplete: "", unconfirmed: "", ageMs: 0, cluster: null, inTrash: false, leftOut: [], hasNames: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -6301,6 +6303,7 @@ function readListFilesReply(r: StrictReader, outer: number): Message {
       case 50: m.cluster = m.cluster == null && !r.merges ? readFilesCluster(r, r.enter()) : r.merged(tag, m.cluster, readFilesCluster); break;
       case 56: m.inTrash = r.bool(); break;
       case 66: m.leftOut.push(r.string()); break;
+      case 72: m.hasNames = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -6316,6 +6319,7 @@ function writeListFilesReply(w: DirectWriter, m: Message): void {
   if (m.cluster != null) { w.uint32(50).fork(); writeFilesCluster(w, m.cluster); w.ldelim(); }
   if (m.inTrash != null) w.uint32(56).bool(m.inTrash);
   if (m.leftOut != null) for (const value of m.leftOut) w.uint32(66).string(value);
+  if (m.hasNames != null) w.uint32(72).bool(m.hasNames);
 }
 function readFilesCluster(r: StrictReader, outer: number): Message {
   const m: Message = { n: 0, w: 0, r: 0, quorumName: "", datanodes: [], tombstoneGraceMs: 0 };
