@@ -28,6 +28,7 @@ import { extentsOf, type NamedChunk, type VersionExtents } from "../../core/wire
 import type { Extent } from "../../core/wire/generated/messages.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Content } from "../types.ts";
+import { needsRoomCheck, requireRoom, type SizePorts } from "./announced-size.ts";
 import { ChunkChooser } from "./chunk-chooser.ts";
 import { ChunkFiller } from "./chunk-filler.ts";
 import { abandonStragglers, ChunkPut, type ChunkToPut, type StoringChunk } from "./chunk-put.ts";
@@ -37,7 +38,7 @@ import { DirectPut, shardTargetOf } from "./direct-put.ts";
 import { KeepAlive } from "./keep-alive.ts";
 import { SINGLE_COPY_FACTOR, SLOTS_PER_CHUNK, type TransferLimits } from "./transfer-limits.ts";
 
-export interface UploadPorts {
+export interface UploadPorts extends SizePorts {
   readonly stores: ChunkStores;
   readonly limits: TransferLimits;
   readonly holder: MapHolder;
@@ -102,6 +103,8 @@ export async function upload(ports: UploadPorts, request: UploadRequest): Promis
     if (filled === 0 || (!isPart && filled <= inlineLimitBytes)) return inlined(beginning.subarray(0, filled));
     assert(chunkSizeBytes > inlineLimitBytes, "a chunk is larger than any inline content");
     const before = await prepareChunks(request);
+    const newBytes = sizeHintBytes - (before.current?.sizeBytes ?? 0); // the current version may have the other chunks
+    if (needsRoomCheck(ports, newBytes)) await requireRoom(ports, request.path, newBytes);
     reader.unread(beginning.subarray(0, filled));
     const chosenBytes = chunkSizeFor(
       request.fileHintBytes ?? sizeHintBytes,
