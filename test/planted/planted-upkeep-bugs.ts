@@ -51,4 +51,17 @@ export const UPKEEP_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/datanode/garbage/auto-purge/trash-index.ts", "test/datanode/garbage/purging-work.test.ts", [
     ["the index of the trash drops its changes", "hints.size > 0 ||", "", "index forgets"],
   ]),
+  ...disabledGuards("src/adapters/storage/sqlite/sqlite.ts", "test/adapters/storage/wipe.test.ts", [
+    ["a changed row is not wiped", '["delete", "update"]', '["delete"]', "other bytes in the same row"],
+    ["a written page counts as clean", "pages.delete(number.readUInt32BE());", "", "again and again"],
+  ]),
+  ...disabledGuards("src/client/chunks/upload.ts", "test/client/announced-size.test.ts", [
+    ["a put that cannot fit fills the disk", "needsRoomCheck(ports, newBytes)", "false", "cannot fit"],
+  ]),
+  ...disabledGuards("src/frontends/buckets/windows.ts", "test/frontends/buckets/windows.test.ts", [
+    ["a refused discard closes the window", "await this.#client.checkWritable(", "void (", "read-only copy refuses"],
+  ]),
+  ...disabledGuards("src/cli/locations/top-directory.ts", "test/e2e/commands/deleting-buckets.test.ts", [
+    ["the top directory is emptied without consent", "yes || dryRun", "true", "without --yes"],
+  ]),
 ];

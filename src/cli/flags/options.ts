@@ -27,6 +27,10 @@ export function yesFlag(what: string) {
   return Option.Boolean("--yes", false, { description: `allow ${what} even if that permanently deletes data at once` });
 }
 
+export function topDirectoryFlag() {
+  return Option.Boolean("--yes", false, { description: "allow deleting in the top directory /, which has all buckets" });
+}
+
 export function watchFlag() {
   return Option.Boolean("-w,--watch", false, {
     description: "refresh the view until you press Ctrl-C; with --json, or without a terminal, print what changes",

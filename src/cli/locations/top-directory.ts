@@ -1,7 +1,7 @@
 /** Recognizes the commands that empty the top directory, as an unset variable in `/$BUCKET` makes them do. */
 
 import { type FileAccess, isDirect } from "../../client/file-access.ts";
-import { ignoreFailure } from "../../core/base/errors.ts";
+import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { ROOT } from "../../core/base/path.ts";
 import { unmarked } from "../../core/base/register-name.ts";
@@ -9,6 +9,31 @@ import type { IgnoreFilter } from "../../host/sync/ignored.ts";
 import type { TreeItem } from "../../host/sync/side.ts";
 
 export type Paths = readonly { readonly path: Path }[];
+
+/** A pattern that names nothing, such as `/*`, which is what an unset variable leaves of `/$PREFIX*`. */
+const ONLY_WILDCARDS = /^(\/\??\*+)+$/;
+
+/**
+ * Whether a typed path stands for all buckets. This goes by the spelling, so the answer depends neither on a listing, which may be
+ * incomplete, nor on what the store happens to hold. Without `recursive`, `/*` reaches only the files in the top directory.
+ */
+export function meansAllBuckets(
+  { path, isExact }: { readonly path: Path; readonly isExact: boolean },
+  recursive: boolean,
+): boolean {
+  return path === ROOT || (!isExact && ONLY_WILDCARDS.test(path) && (recursive || path !== "/*"));
+}
+
+/** Call this before a command deletes in the top directory. @throws QdfsError BAD_USAGE: that was not confirmed */
+export function requireConsent(
+  { yes, dryRun }: { readonly yes: boolean; readonly dryRun: boolean },
+  where = "in all buckets",
+): void {
+  if (yes || dryRun) return;
+  throw new QdfsError("BAD_USAGE", `this command would delete files ${where}, so nothing was done`, {
+    hint: "check the path for an empty variable. If you mean it, preview it with --dry-run, and add --yes",
+  });
+}
 
 /**
  * If a command reaches the files of all buckets, returns the words for them. `targets` are the `typed` paths with their patterns

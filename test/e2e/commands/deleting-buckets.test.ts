@@ -72,6 +72,24 @@ test.each([
   expect(await client.head("/photos/")).toBeDefined();
 });
 
+test.each([
+  "rm -r /",
+  "rm -rf home:/",
+  "rm -r --grpc /",
+  "rm -r /photos /",
+  "rm -r /*",
+  "rm -r /*/",
+  "rm /**",
+  "rm /*/*",
+  "restore -r --at 1h --delete --force /",
+  "sync --delete DIST qdfs:/",
+  "sync --delete DIST home:",
+])("without --yes, %s deletes nothing", async (line) => {
+  const { exit, stderr } = await cluster.run(line.replace("DIST", join(local.path, "dist")).split(" "));
+  expect([exit, await files()]).toEqual([2, FILES]);
+  expect(stderr).toContain("add --yes");
+});
+
 test("a dry run discards no version, and fails as the real command does", async () => {
   expect(await cluster.rows(["rm", "-n", "--discard", "1", "/photos/c"])).toEqual([
     { path: "/photos/c", version: 1, dryRun: true },
@@ -84,7 +102,7 @@ test("a dry run discards no version, and fails as the real command does", async 
 test.each(LONG ? ["home:/", "home:/*"] : ["home:/"])(
   "rm -rfq %s warns first, and its undo brings back exactly what it deleted",
   async (path) => {
-    const { stderr } = await cluster.ok(["rm", "-rfq", path], ELSEWHERE);
+    const { stderr } = await cluster.ok(["rm", "-rfq", "--yes", path], ELSEWHERE);
     expect(stderr).toStartWith("warning: this command deletes every file under /");
     expect(await listed()).toEqual(["photos"]);
     expect(stderr).not.toContain("no trash");
@@ -96,7 +114,7 @@ test.each(LONG ? ["home:/", "home:/*"] : ["home:/"])(
 
 test("sync --delete warns of the buckets that it deletes, and its undo brings them back", async () => {
   const { stderr } = await cluster.ok(
-    ["sync", "--delete", "--exclude", "/.hidden", join(local.path, "dist"), "home:/"],
+    ["sync", "--delete", "--yes", "--exclude", "/.hidden", join(local.path, "dist"), "home:/"],
     ELSEWHERE,
   );
   expect(stderr).toStartWith("warning: this command deletes from the top directory what the source lacks: /docs, /photos\n");
@@ -128,7 +146,7 @@ test("if mv mixes the files of all buckets, its undo restores the old names", as
 });
 
 test("restore --delete warns only for the top directory, and its undo brings the newer files back", async () => {
-  const rollBack = ["restore", "-r", "--at", "1h", "--delete", "--force"];
+  const rollBack = ["restore", "-r", "--at", "1h", "--delete", "--force", "--yes"];
   // That time is before the store began, so its past is not known to be whole.
   expect(await cluster.run([...rollBack, "-n", "/docs"])).toMatchObject({
     exit: 12,
@@ -156,7 +174,7 @@ test("a sync of the whole cluster that deletes no bucket does not warn", async (
   await cluster.ok(["sync", "qdfs:/", copy]);
   await client.put("/extra", Buffer.from("x"));
   for (const source of ["home:/", copy])
-    expect((await cluster.ok(["sync", "--delete", source, "qdfs:/"])).stderr).not.toContain("warning");
+    expect((await cluster.ok(["sync", "--delete", "--yes", source, "qdfs:/"])).stderr).not.toContain("warning");
   expect(await files()).toEqual(FILES);
 });
 
@@ -167,7 +185,7 @@ test("a token for one folder still deletes it, and learns no names of buckets", 
   const names = [await other.bucketNames(), await client.bucketNames()].map((stored) => [...stored.keys()]);
   expect(names).toEqual([[], ["photos"]]);
   await other.close();
-  expect((await cluster.run(["rm", "-r", "--supernode", address, "/"])).stderr).toStartWith("qdfs: ACCESS_DENIED");
+  expect((await cluster.run(["rm", "-r", "--yes", "--supernode", address, "/"])).stderr).toStartWith("qdfs: ACCESS_DENIED");
   const { stderr } = await cluster.ok(["rm", "-r", "/docs/team"], { env: { QDFS_SUPERNODE: address } });
   expect(stderr).toBe("1 file deleted\n");
 });
@@ -176,7 +194,7 @@ test("the warning names the buckets without a trash, hides a token, and its undo
   await buckets.create("cache", "", false, { hasNoTrash: true });
   const before = await files();
   await client.put("/cache/lost", Buffer.from("x"));
-  const { stderr } = await cluster.ok(["rm", "-r", "--json", "--supernode", token, "/"]);
+  const { stderr } = await cluster.ok(["rm", "-r", "--yes", "--json", "--supernode", token, "/"]);
   const { warning } = JSON.parse(stderr.split("\n")[0] ?? "");
   expect(warning).toMatchObject({ withoutTrash: ["cache"], message: expect.stringContaining("no trash: cache") });
   expect(stderr).not.toContain(token);
@@ -244,10 +262,10 @@ test("purge says when it covers the whole cluster", async () => {
 });
 
 test("no undo is promised if no file has a trash", async () => {
-  await cluster.ok(["rm", "-r", "/"]);
+  await cluster.ok(["rm", "-r", "--yes", "/"]);
   for (const name of await listed()) await buckets.remove(name, "");
   await buckets.create("scratch", "", false, { hasNoTrash: true });
-  const { stderr } = await cluster.ok(["rm", "-r", "/"]);
+  const { stderr } = await cluster.ok(["rm", "-r", "--yes", "/"]);
   expect(stderr).toContain("The trash will keep none of these files.");
   expect(stderr).not.toContain("qdfs restore");
 });

@@ -154,7 +154,18 @@ test("rm warns before it empties the top directory, and says what it cannot chec
 
 test("the command that rm -r / advises brings the files back", async () => {
   await putText(cluster, "/undone/file", "text");
-  const { stderr } = await cluster.ok(["rm", "--grpc", "-r", "/"]);
+  const { stderr } = await cluster.ok(["rm", "--grpc", "-r", "--yes", "/"]);
   await cluster.ok(/: qdfs (restore .*)/.exec(stderr)?.[1]?.split(" ") ?? []);
   expect(await textOf(cluster, "/undone/file")).toBe("text");
+});
+
+test("without a SuperNode, put --grpc still tells a directory from a new file", async () => {
+  await putText(cluster, "/reports/2027/earlier", "text");
+  await cluster.supernode.stop();
+  const at = ["--grpc", "--supernode", cluster.nodes[0].ready.grpc];
+  for (const [typed, stored] of [
+    ["/reports/2027", "/reports/2027/a.txt"],
+    ["/reports/new", "/reports/new"],
+  ])
+    expect(await cluster.rows(["put", ...at, join(source, "a.txt"), typed])).toMatchObject([{ path: stored }]);
 });

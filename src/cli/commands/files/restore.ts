@@ -13,9 +13,10 @@ import { requireRestorable } from "../../../frontends/past/restorable.ts";
 import { author } from "../../../host/local/author.ts";
 import { WriteCommand } from "../../base/write-command.ts";
 import { atFlag, checkMoment } from "../../flags/at-flag.ts";
+import { topDirectoryFlag } from "../../flags/options.ts";
 import { openMoment } from "../../locations/open-moment.ts";
 import { type Candidate, candidatesOf, expandPatterns, typedItems } from "../../locations/patterns.ts";
-import { sweptByPaths } from "../../locations/top-directory.ts";
+import { meansAllBuckets, requireConsent, sweptByPaths } from "../../locations/top-directory.ts";
 import { onVersion, type TypedFile } from "../../locations/typed-files.ts";
 import { BatchReport, forEachItem, manyAtOnce } from "../../output/batch-report.ts";
 import type { Output } from "../../output/output.ts";
@@ -38,7 +39,7 @@ export class RestoreCommand extends WriteCommand {
 
       --delete deletes nothing unless everything was restored. It also keeps any newer file that may be the only copy of an old
       file, for example because the old file was renamed and its history has expired. With --force, such files are deleted too,
-      and missing history does not prevent the deletion. Any other failure still does.
+      and missing history does not prevent the deletion. Any other failure still does. In the top directory, --delete needs --yes.
     `,
     examples: [
       ["List the versions", "$0 versions /notes.txt"],
@@ -56,6 +57,7 @@ export class RestoreCommand extends WriteCommand {
   readonly deletes = Option.Boolean("--delete", false, { description: "with -r and --at, delete files that did not exist then" });
   readonly dryRun = Option.Boolean("-n,--dry-run", false, { description: "with -r or --at, only print what would be done" });
   readonly force = Option.Boolean("--force", false, { description: "with --delete, delete even if history is missing" });
+  readonly yes = topDirectoryFlag();
   readonly moved = Option.Boolean("--moved", false, { description: "with -r, also restore the old names of moved files" });
   readonly noVerify = Option.Boolean("--no-verify", false, { description: "do not read the content first, which is faster" });
   readonly files = Option.Rest({ name: "PATH[@V]", required: 1 });
@@ -105,6 +107,7 @@ export class RestoreCommand extends WriteCommand {
 
   async #restoreTrees(output: Output): Promise<Exit> {
     const wanted = typedItems(this.files, (text) => ({ path: parseDirectoryPath(text) }), "trees");
+    if (this.deletes && wanted.some((item) => meansAllBuckets(item, true))) requireConsent(this);
     return await this.withClient(async (client) => {
       const moment = await openMoment(client, output, this.at);
       if (moment !== undefined) {

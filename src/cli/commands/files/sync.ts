@@ -15,13 +15,13 @@ import { LocalSide, type LocalSideOptions } from "../../../host/sync/local-side.
 import { LackingProperties } from "../../../host/sync/properties.ts";
 import type { TreeItem, TreeSide } from "../../../host/sync/side.ts";
 import { WriteCommand } from "../../base/write-command.ts";
-import { compatibilityFlag } from "../../flags/options.ts";
+import { compatibilityFlag, topDirectoryFlag } from "../../flags/options.ts";
 import { unencryptedFlag } from "../../flags/unencrypted-flag.ts";
 import { widerAccessFlag } from "../../flags/wider-access-flag.ts";
 import { type Location, NAMED, parseLocation } from "../../locations/clusters.ts";
 import type { Deletion } from "../../locations/deletion-warnings.ts";
 import { noteStayingBucket } from "../../locations/staying-bucket.ts";
-import { sweptBySync } from "../../locations/top-directory.ts";
+import { requireConsent, sweptBySync } from "../../locations/top-directory.ts";
 import type { Output } from "../../output/output.ts";
 import { copyTree } from "../../transfers/tree-report.ts";
 
@@ -51,8 +51,8 @@ export class SyncCommand extends WriteCommand {
       Each file is replaced atomically, but the directory as a whole is not. After an interruption, run the same command again.
 
       --delete deletes nothing if a file could not be copied, or if SOURCE has no files, which may mean that a disk is not
-      mounted. Before it empties whole buckets in qdfs:/, the command warns, names the buckets without a trash, and prints the
-      command that brings the files back. A bucket with settings stays, empty, until \`qdfs bucket rm\`.
+      mounted. If TARGET is qdfs:/ or /, it needs --yes. Before it empties whole buckets, the command names those without a trash,
+      and prints the command that brings the other files back. A bucket with settings stays, empty, until \`qdfs bucket rm\`.
 
       On a case-insensitive file system, a file whose name has changed only in case is renamed. Of two names that differ only in
       case, the second is skipped, and the command fails.
@@ -84,6 +84,7 @@ export class SyncCommand extends WriteCommand {
   readonly include = Option.Array("--include", [], { description: "PATTERN include matching files; may be repeated" });
   readonly acceptsWiderAccess = widerAccessFlag();
   readonly acceptsUnencrypted = unencryptedFlag();
+  readonly yes = topDirectoryFlag();
   readonly habitual = compatibilityFlag("-a,-r,-P,--archive,--recursive,--progress");
   readonly source = Option.String({ name: "SOURCE" });
   readonly target = Option.String({ name: "TARGET" });
@@ -101,6 +102,8 @@ export class SyncCommand extends WriteCommand {
       const example = path.startsWith("/") ? path : `/${path}`;
       throw new QdfsError("BAD_USAGE", `both places are local; in the cluster, TARGET is qdfs:${example}`);
     }
+    if (this.deletes && target !== undefined && parseDirectoryPath(target.path) === ROOT) requireConsent(this);
+    if (this.deletes && target === undefined && resolve(this.target) === "/") requireConsent(this, "all over this machine");
     const ignored = ignoredBy(this.exclude, this.include);
     return await this.withClients(source, target, async (client, other) => {
       const from = sideOf(client, this.source, source, { ignored, refusesFile: true });
