@@ -14,8 +14,8 @@ export type Paths = readonly { readonly path: Path }[];
 const ONLY_WILDCARDS = /^(\/\??\*+)+$/;
 
 /**
- * Whether a typed path stands for all buckets. This goes by the spelling, so the answer depends neither on a listing, which may be
- * incomplete, nor on what the store happens to hold. Without `recursive`, `/*` reaches only the files in the top directory.
+ * Whether a typed path stands for all buckets. This goes by the spelling, so the answer depends neither on a listing, which may
+ * be incomplete, nor on what the store holds. Without `recursive`, `/*` reaches only the files in the top directory.
  */
 export function meansAllBuckets(
   { path, isExact }: { readonly path: Path; readonly isExact: boolean },

@@ -1,9 +1,9 @@
 /**
- * Overwrites what removals have left in a DataNode's database. All heads and inline bytes are in the table `accepted`, so there is
- * one rule: a wipe is due when SQLite has deleted or changed a row of that table, for whatever reason, or when a row is trimmed.
+ * Overwrites what removals have left in a DataNode's database. All heads and inline bytes are in the table `accepted`, so there
+ * is one rule: a wipe is due when SQLite has deleted or changed a row of that table for any reason, or when a row is trimmed.
  *
- * A wipe takes many short steps between the commits. It shortens the heads of earlier rows, which still describe the versions that
- * are gone. It deletes the trimmed rows, returns free pages to the disk, and then zeroes the unused bytes (database-wipe.ts).
+ * A wipe takes many short steps between the commits. It shortens the heads of earlier rows, which still describe the versions
+ * that are gone. It deletes the trimmed rows, returns free pages to the disk, and zeroes the unused bytes (database-wipe.ts).
  */
 import { codeOf } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";

@@ -2,8 +2,8 @@
  * Finds what deleted and moved rows have left in a database file (www.sqlite.org/fileformat2.html): free pages, the gaps in the
  * pages of b-trees, and the ends of overflow pages. One pass takes many short steps, between which the database changes.
  *
- * SQLite's own `secure_delete` is not enough, because it misses the old places of rows that SQLite has moved. The trees are walked
- * in the order of their keys, because SQLite renumbers pages. A leaf that has not changed since an earlier pass is not read.
+ * SQLite's own `secure_delete` is not enough, because it misses the old places of rows that SQLite has moved. The trees are
+ * walked in the order of their keys, because SQLite renumbers pages. A leaf that is unchanged since an earlier pass is skipped.
  */
 import { isOperatingFailure } from "../../../core/base/errors.ts";
 import type { SealingKey } from "../files/sealing-key.ts";

@@ -324,7 +324,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
     return this.#wipe.hasRemains || this.#wipe.hasBegun;
   }
 
-  /** Overwrites some of them, and returns whether the pass goes on. It waits for a full disk, and for a copy unless `isClosing`. */
+  /** Overwrites some, and returns whether the pass goes on. It waits for a full disk, and for a copy unless `isClosing`. */
   wipeStep({ isClosing }: { readonly isClosing: boolean }): boolean {
     const wipe = this.#wipe;
     if (!this.hasRemains || (!isClosing && this.#database.copyGuard.postpones())) return false;
