@@ -180,6 +180,8 @@ export interface FollowedSuperNode {
 /** Inline bytes of a version that a file's head names. This is not an accept, and adds no entry to the change log. */
 export interface ContentWrite extends VersionBytes {
   readonly path: Path;
+  /** The content is this replica's shard. It is written only if the file's accepted value still has this ballot (P75). */
+  readonly thinsAt?: Ballot | undefined;
 }
 
 /** One accept, read from disk without any cache. */
@@ -278,8 +280,10 @@ export interface NodeStore {
   register(path: Path): StoredRegister | undefined;
   /** Like `register`, with the inline bytes of the current version (null: none), in one look-up. */
   current(path: Path): (StoredRegister & { readonly content: Uint8Array | null }) | undefined;
-  /** Committed inline bytes of the version that this operation created. */
+  /** Committed inline bytes of the version that this operation created. Here and in rows, they may be a shard (P75). */
   content(path: Path, operationId: string): Uint8Array | undefined;
+  /** The sequence of the row with these bytes. Undefined also if damage hides it. */
+  sequenceOf(path: Path, operationId: string): number | undefined;
   /**
    * Makes all writes, and those of all earlier commits, durable (fsync) before it resolves, unless `skipsFlush` is set. Only one
    * commit at a time.

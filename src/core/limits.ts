@@ -29,7 +29,7 @@ export const KEY_ENVELOPE_BYTES_MAX = 256 * KIB;
 // ------------------------------------------------------------------------------------------------------ content
 /** Content up to this size is sent with the accept and stored with the head. Larger content is cut into chunks. */
 export const INLINE_BYTES_MAX = 64 * KIB;
-/** The same for a store with one DataNode (inline-limit.ts). */
+/** The same for a store with one DataNode, or with thin rows (inline-limit.ts). */
 export const LARGE_INLINE_BYTES_MAX = 255 * KIB;
 /** The initial chunk size. It doubles for files that would need more than CHUNKS_MAX. Larger copies are no faster. */
 export const CHUNK_BYTES_DEFAULT = 4 * MIB;
@@ -44,6 +44,8 @@ export const DATA_SHARDS_MAX = 16;
 export const PARITY_SHARDS_MAX = 4;
 /** The most shards or stripes in one request. */
 export const SHARDS_ASKED_MAX = 256;
+/** The most inline versions that a replica is asked to check in one request (P75). */
+export const PIECES_ASKED_MAX = 256;
 /** Chunks of one version; each takes 8 bytes in the head. */
 export const CHUNKS_MAX = 32_768;
 /** The size of a file whose size is known when its upload begins. */

@@ -128,6 +128,7 @@ export class DataNode implements SessionHandler, Handlers<Exclude<DataNodeCall, 
   start(): void {
     this.#parts.salvageCatchUp.run().catch(this.#parts.onFatal);
     this.chunks.bad.resume();
+    this.repairs.thinner.start();
     this.#parts.housekeeping.start();
     this.#parts.unconfirmedRestore.startCollectors(); // its alarm belongs in the first heartbeat
     this.#parts.heartbeats.start();

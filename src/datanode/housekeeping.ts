@@ -166,6 +166,7 @@ export class Housekeeping {
       repairs.chunks.retryNow();
       repairs.files.retryNow();
       repairs.missedChunks.roomIsBack();
+      repairs.thinner.resume();
     }
     updateDamageAlarm(store, alarms, this.#parts.maps.map, this.#parts.maps.self);
     alarms.set("audit", audit?.trouble ?? "");
@@ -203,6 +204,7 @@ export class Housekeeping {
         repairs.chunks.retryNow();
         repairs.files.retryNow();
         repairs.missedChunks.peerIsBack();
+        repairs.thinner.resume();
         this.#parts.stripes.peerIsBack();
       }
       if (state === "ready" && (isBack || repairs.catchUp.hasFailed(number))) void repairs.catchUp.with(number);

@@ -272,8 +272,34 @@ const STRIPES: ModelRuns = {
   ],
 };
 
+function weakThin(name: string, step = "step"): WeakRun {
+  return { name, init: `start("${name}")`, step, stepsMax: 80, breaks: ["I16"] };
+}
+
+const THIN_ROWS: ModelRuns = {
+  name: "thin rows",
+  file: "src/datanode/thinning/model/thin-rows.qnt",
+  sound: [
+    soundStripe("replicas, quorums and ballots change (P75, P76)", "init", "step", "thinned", "accepted again"),
+    soundStripe("confirmations grow old", "init", "stepLate", "thinned after a change"),
+    soundStripe("thin rows move", "init", "stepThin", "made whole", "thinned after a change"),
+  ],
+  weak: [
+    // P75
+    weakThin("w-confirmations-enough"),
+    weakThin("ballot-not-checked"),
+    weakThin("configuration-not-checked", "stepLate"),
+    weakThin("another-k-confirmed", "stepThin"),
+    weakThin("place-by-position", "stepThin"),
+    // P76
+    weakThin("any-shard-counts", "stepThin"),
+    weakThin("joining-replica-not-awaited", "stepThin"),
+  ],
+};
+
 export const MODELS: readonly ModelRuns[] = [
   { name: "the register", file: "src/core/register/model/scenarios.qnt", sound: SOUND_RUNS, weak: WEAK_RUNS },
   SUPERNODES,
   STRIPES,
+  THIN_ROWS,
 ];

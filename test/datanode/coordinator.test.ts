@@ -202,14 +202,14 @@ test.each([
   ["failing", "missing", { lost: false }],
 ])("content is taken only if intact, and is lost only if all others say so: %s and %s", async (second, third, expected) => {
   const call = (node: number) => FETCHES[["failing", second, third][node - 1]]();
-  const source = new ContentSource({}, { self: 1, inOrder: (nodes) => nodes, call });
-  expect(await source.fromOthers(PATH, testMap().partitions[0], testVersion(1, SMALL))).toMatchObject(expected);
+  const source = new ContentSource({ content: () => undefined }, { self: 1, inOrder: (nodes) => nodes, call });
+  expect(await source.find(PATH, testMap().partitions[0], testVersion(1, SMALL))).toMatchObject(expected);
 });
 
 test("the error for lost content says what each replica holds, also the one that asks", async () => {
   const call = (node: number) => (node === 2 ? FETCHES.damaged() : FETCHES.missing());
-  const source = new ContentSource({}, { self: 1, inOrder: (nodes) => nodes, call });
-  const { error } = await source.fromOthers(PATH, testMap().partitions[0], testVersion(1, SMALL));
+  const source = new ContentSource({ content: () => undefined }, { self: 1, inOrder: (nodes) => nodes, call });
+  const { error } = await source.find(PATH, testMap().partitions[0], testVersion(1, SMALL));
   expect(error.message).toContain("(dn-1: has no intact copy; dn-2: holds damaged bytes; dn-3: does not hold the bytes)");
 });
 

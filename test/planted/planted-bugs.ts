@@ -23,6 +23,7 @@ import { REPORT_BUGS } from "./planted-report-bugs.ts";
 import { REST_BUGS } from "./planted-rest-bugs.ts";
 import { ROUND_BUGS } from "./planted-round-bugs.ts";
 import { STRIPE_BUGS } from "./planted-stripe-bugs.ts";
+import { SIMULATED_THIN_BUGS } from "./planted-thin-bugs.ts";
 import { UPGRADE_BUGS } from "./planted-upgrade-bugs.ts";
 import { VERSION_BUGS } from "./planted-version-bugs.ts";
 import { VOTING_BUGS } from "./planted-voting-bugs.ts";
@@ -66,6 +67,7 @@ const BUGS_BY_PART = [
   STRIPE_BUGS,
   RANGE_BUGS,
   DIRECT_BUGS,
+  SIMULATED_THIN_BUGS,
   REPORT_BUGS,
   MOUNT_BUGS,
   LOCK_BUGS,

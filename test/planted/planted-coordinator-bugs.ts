@@ -3,17 +3,17 @@ import { disabledGuards, type UnitTestBug } from "./planted-bug.ts";
 
 export const COORDINATOR_GUARD_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/datanode/coordinator/content-source.ts", "test/datanode/coordinator.test.ts", [
-    ["the coordinator proposes its own damaged bytes", "checksumOf(own) === version.checksum", "true", "does not spread"],
+    ["the coordinator proposes its own damaged bytes", "pieces.add(own);", "pieces.content = own;", "does not spread"],
     ["a local read error hides the intact replicas", "ownFailure = error;", "throw error;", "cannot read it"],
     [
       "the coordinator takes damaged bytes from a peer",
-      "checksumOf(fetched.content) === version.checksum",
-      "true",
+      "pieces.add(fetched.content) ?",
+      "(pieces.content = fetched.content) ?",
       "only if intact",
     ],
-    ["the coordinator takes no bytes from a peer", "checksumOf(fetched.content) === version.checksum", "false", "only if intact"],
-    ["an unreadable local copy hides that content is lost", "node === this.#peers.self", "false", "only if intact"],
-    ["content is lost although a replica has not answered", "lost &&= found.answered;", "", "only if intact"],
+    ["the coordinator takes no bytes from a peer", "pieces.add(fetched.content) ?", "false ?", "only if intact"],
+    ["an unreadable local copy hides that content is lost", "node !== self", "true", "only if intact"],
+    ["content is lost although a replica has not answered", "lost = false;", "", "only if intact"],
   ]),
   ...disabledGuards("src/datanode/coordinator/coordinator.ts", "test/datanode/coordinator.test.ts", [
     [

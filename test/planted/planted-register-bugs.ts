@@ -180,8 +180,8 @@ export const REGISTER_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "src/client/files/read.ts",
-        find: "const valid = (content: Uint8Array) => content.length === version.sizeBytes && checksumOf(content) === version.checksum;",
-        replace: "const valid = (_: Uint8Array) => true;",
+        find: "const pieces = new Pieces(version);",
+        replace: "const pieces = new Pieces(version); pieces.content = read.content;",
       },
     ],
     recipe: "disks",

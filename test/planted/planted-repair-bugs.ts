@@ -58,7 +58,7 @@ export const REPAIR_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "src/datanode/reconciler/reconciler.ts",
-        find: "if (isHeld ? checksumOf(fetched.content) === version.checksum : ",
+        find: "if (isHeld ? fits : ",
         replace: "if (isHeld ? true : ",
       },
     ],

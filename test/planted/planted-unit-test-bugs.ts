@@ -35,6 +35,7 @@ import { SIGN_ON_UNIT_TEST_BUGS } from "./planted-sign-on-bugs.ts";
 import { STRIPE_UNIT_TEST_BUGS } from "./planted-stripe-bugs.ts";
 import { SYNC_UNIT_TEST_BUGS } from "./planted-sync-bugs.ts";
 import { TAKEOVER_BUGS } from "./planted-takeover-bugs.ts";
+import { THIN_BUGS } from "./planted-thin-bugs.ts";
 import { TREE_GUARD_BUGS } from "./planted-tree-bugs.ts";
 import { UPGRADE_UNIT_TEST_BUGS } from "./planted-upgrade-bugs.ts";
 import { UPKEEP_BUGS } from "./planted-upkeep-bugs.ts";
@@ -588,6 +589,7 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...WRITE_GUARD_BUGS,
   ...CHUNK_BUGS,
   ...SHARD_BUGS,
+  ...THIN_BUGS,
   ...MINIO_UNIT_TEST_BUGS,
   ...PREPARE_UNIT_TEST_BUGS,
   ...ADVICE_BUGS,

@@ -69,9 +69,10 @@ function accept<Row extends VersionRow>(table: RowTransaction<Row>, write: Accep
   table.append({ path, ballot, operationId, head, content, chosen }, same);
 }
 
-function repair<Row extends VersionRow>(table: RowTransaction<Row>, { path, ...version }: ContentWrite): void {
+function repair<Row extends VersionRow>(table: RowTransaction<Row>, { path, thinsAt, ...version }: ContentWrite): void {
   const accepted = table.touch(path);
   if (accepted === undefined) return; // dropped meanwhile
+  if (thinsAt !== undefined && !sameBallot(accepted.ballot, thinsAt)) return;
   const row = table.find(path, version.operationId);
   if (row === undefined) table.prepend(path, version);
   // The head of the accepted value is the register, which only an accept may change.

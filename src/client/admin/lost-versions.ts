@@ -2,13 +2,14 @@
  * Finds the versions that keep a `corrupt` alarm raised for ever, because no replica has an intact copy to repair them from.
  * They may be old versions, or in the trash, so a check of the current files does not show them. Writes nothing.
  */
-import { checksumOf } from "../../core/base/checksum.ts";
+
 import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { ignoreFailure } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { fileOf, isArchivedName, isInternalName, isWritableWhenFull } from "../../core/base/register-name.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import type { LostVersion } from "../../core/doctor/observations.ts";
+import { Pieces } from "../../core/erasure/row-shard.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import { compareBallots } from "../../core/register/ballot.ts";
 import { isDamagedEverywhere, newestIntact } from "../../core/register/damaged-head.ts";
@@ -71,10 +72,11 @@ async function isLost(ports: ReadPorts, path: Path, version: Version, live: Read
   if (!isInline(version)) return (await storesOf(ports, path, version, live)).some(isLostEverywhere);
   const configuration = await ports.holder.configurationOf(path);
   const read = { path, want: Want.CONTENT, version: version.version };
+  const pieces = new Pieces(version);
   for (const node of replicasOf(configuration)) {
     if (!live.has(node)) return false;
     const answer = await ports.peers.call(node, configuration, { read }, QUORUM_TIMEOUT_MS).catch(ignoreFailure);
-    if (!answer?.held || checksumOf(answer.held.content) === version.checksum) return false;
+    if (!answer?.held || (pieces.add(answer.held.content) && pieces.content)) return false;
   }
   return version.sizeBytes > 0;
 }

@@ -1,23 +1,26 @@
 /** Reads heads and inline content: strong (P11) or eventual. */
 
-import { checksumOf } from "../../core/base/checksum.ts";
 import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { isCachedAsSettings, isSetting } from "../../core/base/register-name.ts";
+import { thinPiecesIn } from "../../core/cluster/capacity/thin-rows.ts";
 import { nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
+import { Pieces } from "../../core/erasure/row-shard.ts";
 import { QUORUM_TIMEOUT_MS, READ_HEDGE_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { isArchived } from "../../core/register/archived.ts";
 import { ABSENT, isAbsent } from "../../core/register/ballot.ts";
 import { keptVersion } from "../../core/register/head.ts";
 import { mostNeeded, reaches, readNeed, writeNeed } from "../../core/register/quorum.ts";
-import { decodeHeld, readRegister } from "../../core/register/reader.ts";
+import { decodeHeld, readRegister, type SentShard } from "../../core/register/reader.ts";
 import { isAway } from "../../core/routing/away.ts";
+import { readableHead } from "../../core/wire/codec.ts";
 import {
   type AnswerBody,
   type Ballot,
   type Configuration,
   type Head,
+  type Held,
   Kind,
   type RequestBody,
   type Version,
@@ -60,7 +63,9 @@ export interface HeadRead {
   readonly ballot: Ballot;
   /** Undefined if the file was never written, or was erased. */
   readonly head: Head | undefined;
+  /** The inline bytes, or a shard of them, which `inlineContent` verifies. */
   readonly content: Uint8Array | undefined;
+  readonly shards?: readonly SentShard[];
   readonly node: NodeNumber;
   readonly configuration: Configuration;
   readonly settled: boolean;
@@ -95,6 +100,7 @@ export async function readStrong(ports: ReadPorts, request: ReadRequest): Promis
         configuration,
         want: request.want,
         version: request.version,
+        asksForShards: request.want === "content" && thinPiecesIn(holder.map, configuration) > 1,
         order,
         pace: router,
         call: (node, body, timeoutMs) => observed(ports, request, node, configuration, body, timeoutMs),
@@ -177,8 +183,8 @@ export async function readEventual(ports: ReadPorts, request: ReadRequest): Prom
 }
 
 /**
- * The verified inline bytes of a version: those that came with the read, or else those of another replica.
- * @throws QdfsError CORRUPT if no replica that answers holds valid bytes, QUORUM_UNAVAILABLE if none answers
+ * The verified inline bytes of a version: from the pieces that came with the read, and if those are too few, from other replicas.
+ * @throws QdfsError CORRUPT if all replicas together have too few intact pieces, QUORUM_UNAVAILABLE if some do not answer
  */
 export async function inlineContent(
   ports: ReadPorts,
@@ -186,17 +192,22 @@ export async function inlineContent(
   read: HeadRead,
   version: Version,
 ): Promise<Uint8Array> {
-  const valid = (content: Uint8Array) => content.length === version.sizeBytes && checksumOf(content) === version.checksum;
-  if (read.content !== undefined && valid(read.content)) return read.content;
   const { peers, badCopies } = ports;
-  if (!read.settled) badCopies.bad(read.node, request.path);
+  const pieces = new Pieces(version);
+  const isIntact = read.content !== undefined && pieces.add(read.content);
+  if (!isIntact && !read.settled) badCopies.bad(read.node, request.path);
+  for (const { node, bytes } of read.shards ?? []) if (!pieces.content && !pieces.add(bytes)) badCopies.bad(node, request.path);
+  if (pieces.content) return pieces.content;
   const body = { fetch: { path: request.path, random: version.operation.random } };
   const { answer } = await askReplicas(ports, {
     path: request.path,
     budgetMs: request.budgetMs,
     ask: async (replica, configuration, timeoutMs) => {
       const { fetched } = await peers.call(replica, configuration, body, timeoutMs);
-      if (fetched?.held && valid(fetched.content)) return fetched.content;
+      if (fetched?.held && pieces.add(fetched.content)) {
+        if (pieces.content) return pieces.content;
+        throw new QdfsError("CORRUPT", "it holds only a shard, and too few others are intact");
+      }
       badCopies.bad(replica, request.path);
       throw new QdfsError("CORRUPT", fetched?.held ? "the bytes do not match their checksum" : "it does not hold the content");
     },
@@ -336,6 +347,12 @@ async function callAndReportAnswer(
 function describe(body: RequestBody, { held }: AnswerBody): string {
   if (!held) return "answered";
   if (isAbsent(held.ballot)) return "does not hold the file";
-  const what = body.read?.want !== Want.BALLOT && held.contentHeld ? "the version and its content" : "the version";
+  const what = held.contentHeld ? `the version and ${formatContent(body, held)}` : "the version";
   return held.chosen ? `${what}, known to be safe` : what;
+}
+
+function formatContent({ read }: RequestBody, { head, content }: Held): string {
+  const decoded = read?.want === Want.CONTENT ? readableHead(head) : undefined;
+  const sizeBytes = decoded && keptVersion(decoded, read?.version ?? 0)?.sizeBytes;
+  return read?.want === Want.SHARD || content.length < (sizeBytes ?? 0) ? "a shard of its content" : "its content";
 }

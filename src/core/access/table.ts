@@ -65,6 +65,7 @@ const REQUESTS = {
   uncache: [...EDITORS, "gateway"],
   rules: EDITORS,
   vouch: READERS, // of shards whose names they know
+  checkPieces: DATANODES,
   needs: DATANODES,
   recheck: DATANODES,
   inspect: DATANODES,

@@ -5,7 +5,7 @@
  */
 import { assert } from "../base/errors.ts";
 import { over, times } from "./field.ts";
-import { FREE_AT, kernel } from "./kernel.ts";
+import { canRunCodes, FREE_AT, kernel } from "./kernel.ts";
 
 type Row = readonly number[];
 
@@ -43,13 +43,25 @@ export function decodeData(known: ReadonlyMap<number, Uint8Array>, lacking: Read
 
 /**
  * As `decodeData`, but for MinIO's code, in which the shard of place x is the value at x of one polynomial of a degree below k.
- * Uses Lagrange interpolation.
+ * Thin rows use it, too (row-shard.ts). Uses Lagrange interpolation, and also works on a processor without AVX.
  */
 export function interpolateShards(known: ReadonlyMap<number, Uint8Array>, lacking: ReadonlyMap<number, Uint8Array>): void {
   const places = [...known.keys()];
   const rowAt = (x: number): Row =>
     places.map((j) => places.reduce((product, i) => (i === j ? product : times(product, over(x ^ i, j ^ i))), 1));
-  combine([...known.values()], new Map([...lacking].map(([place, output]) => [output, rowAt(place)])));
+  const rows = new Map([...lacking].map(([place, output]) => [output, rowAt(place)]));
+  (canRunCodes() ? combine : combineSlowly)([...known.values()], rows);
+}
+
+/** As `combine`, without the kernel. */
+export function combineSlowly(inputs: readonly Uint8Array[], rows: ReadonlyMap<Uint8Array, Row>): void {
+  for (const [output, row] of rows) {
+    output.fill(0);
+    for (const [j, input] of inputs.entries()) {
+      const products = Uint8Array.from({ length: 256 }, (_, value) => times(row[j] ?? 0, value));
+      for (let at = 0; at < input.length; at += 1) output[at] = (output[at] ?? 0) ^ (products[input[at] ?? 0] ?? 0);
+    }
+  }
 }
 
 // The kernel's memory holds the factors of one output, a tile of that output, and a tile of each input.

@@ -27,12 +27,19 @@ import { mayBeErased, stillHolds } from "./erased.ts";
 import { type NewestBallot, newestIn } from "./newest.ts";
 import { canOnlyRead, decisiveNeed, reaches, readNeed, Tally } from "./quorum.ts";
 
+export interface SentShard {
+  readonly node: NodeNumber;
+  readonly bytes: Uint8Array;
+}
+
 export interface RegisterRead {
   readonly ballot: Ballot;
   /** Undefined if the file is absent: never written, or erased. A deleted file has a head whose version is a tombstone. */
   readonly head: Head | undefined;
   /** The requested inline bytes, if the replica that was asked for content holds them. Not verified yet. */
   readonly content: Uint8Array | undefined;
+  /** The shards that other replicas with the same ballot have sent (P77). Not verified yet. */
+  readonly shards?: readonly SentShard[];
   /** The replica that the head and the content come from. */
   readonly node: NodeNumber;
   readonly asked: readonly NodeNumber[];
@@ -58,6 +65,8 @@ export interface RegisterReadRequest {
   readonly want: "head" | "content";
   /** With `content`: the version to read; 0 is the current one. */
   readonly version: number;
+  /** Whether the rows may be thin, so that the replicas that are asked for their ballots should add their shards (P77). */
+  readonly asksForShards?: boolean;
   /** Every replica of the configuration, best first. */
   readonly order: readonly NodeNumber[];
   readonly pace: ReadPace;
@@ -129,8 +138,9 @@ class Reading {
    * because the first one may be the slow one.
    */
   #ask(node: NodeNumber): void {
-    const { path, version, clock } = this.#request;
-    const want = this.#hasBegun || this.#askedAtMs.size === 0 ? this.#wanted : Want.BALLOT;
+    const { path, version, clock, asksForShards } = this.#request;
+    const ofOthers = asksForShards ? Want.SHARD : Want.BALLOT;
+    const want = this.#hasBegun || this.#askedAtMs.size === 0 ? this.#wanted : ofOthers;
     const nowMs = clock.monotonicMs();
     this.#askedAtMs.set(node, nowMs);
     this.#request.call(node, { read: { path, want, version } }, Math.min(this.#leftMs(nowMs), QUORUM_TIMEOUT_MS)).then(
@@ -261,7 +271,11 @@ class Reading {
     const { node, held, head } = best;
     const content = held.contentHeld ? held.content : undefined;
     const behind = [...this.#answers.keys()].filter((each) => !holders.has(each));
-    const read = { ballot, head, content, node, asked: this.#asking.asked, settled: false, behind };
+    const shards: SentShard[] = [];
+    for (const [other, answer] of this.#answers)
+      if (other !== node && answer.held.contentHeld && holders.has(other))
+        shards.push({ node: other, bytes: answer.held.content });
+    const read = { ballot, head, content, shards, node, asked: this.#asking.asked, settled: false, behind };
     if (behind.length > 0 && mayBeErased(head, forgottenByAbsent)) this.#resolveIfHeld(read);
     else this.#resolve(read);
   }
@@ -347,7 +361,7 @@ function isCountable(ballot: Ballot, { number }: Configuration): boolean {
 /** Decodes a replica's answer to a read. @throws QdfsError: the answer is useless and counts as a failure */
 function answered(want: Want, { held }: AnswerBody): Answered {
   if (!held) throw new QdfsError("BAD_REQUEST", "unexpected answer to a read");
-  if (want === Want.BALLOT || isAbsent(held.ballot)) return { held, head: undefined };
+  if (want === Want.BALLOT || want === Want.SHARD || isAbsent(held.ballot)) return { held, head: undefined };
   return { held, head: decodeHeld(held.head) };
 }
 

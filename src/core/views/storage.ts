@@ -80,7 +80,7 @@ export function formatStoragePlan(
   if (after.k === 0) return lines;
   return [
     ...lines,
-    `names, small files and the records of shards keep ${formatCopies(n)}, so no code survives more than ${formatMany(n - 1, "disk")}`,
+    `names and the records of shards keep ${formatCopies(n)}, so no code survives more than ${formatMany(n - 1, "disk")}`,
     ...formatDropTime(after),
     ...(after.directShards ? [DIRECT_SHARDS] : []),
     ...(before.directShards && !after.directShards ? ["clients write copies again"] : []),

@@ -88,6 +88,18 @@ export function operationsNamed(bytes: Uint8Array, most = Number.POSITIVE_INFINI
   });
 }
 
+/** The size of a head's current version, or 0. @throws QdfsError BAD_REQUEST if the bytes are not a head */
+export function currentSizeBytes(bytes: Uint8Array): number {
+  return reading(bytes, (reader) => {
+    for (const end = nextVersion(reader) ?? 0; reader.pos < end;) {
+      const tag = reader.exact32();
+      if (tag >>> 3 === VERSION.SIZE) return reader.uint64();
+      reader.skip(tag);
+    }
+    return 0;
+  });
+}
+
 /** Number of versions in a head. @throws QdfsError BAD_REQUEST if the bytes are not a head */
 export function versionsNamed(bytes: Uint8Array): number {
   return reading(bytes, (reader) => {

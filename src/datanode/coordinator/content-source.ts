@@ -1,14 +1,24 @@
-/** Finds the inline bytes that a proposal must contain: on this replica, or on the next one that holds them. */
+/** Finds the inline bytes that a proposal or a repair needs: whole on some replica, or in the shards of several (P77). */
 import { NO_BYTES } from "../../core/base/bytes.ts";
-import { checksumOf } from "../../core/base/checksum.ts";
 import { isOperatingFailure, messageOf, type QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
+import { Pieces } from "../../core/erasure/row-shard.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import { Tally } from "../../core/register/quorum.ts";
 import type { Configuration, Version } from "../../core/wire/generated/messages.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { Replica } from "../replica/replica.ts";
+
+export interface NotFound {
+  /** All other replicas have answered, and all intact pieces together do not give the content. */
+  readonly lost: boolean;
+  /** Some replica has a shard, so all replicas had the version once (P75). */
+  readonly wasThin: boolean;
+  readonly error: QdfsError;
+  /** Why this replica's disk could not be read. */
+  readonly ownFailure: unknown;
+}
 
 export class ContentSource {
   readonly #replica: Replica;
@@ -21,62 +31,71 @@ export class ContentSource {
 
   /**
    * The verified inline bytes of a version.
-   * @throws QdfsError QUORUM_UNAVAILABLE if no replica that answers holds an intact copy, or this replica's read error
+   * @throws QdfsError QUORUM_UNAVAILABLE if the replicas that answer have too few intact pieces, or this replica's read error
    */
   async inlineBytes(path: Path, configuration: Configuration, version: Version): Promise<Uint8Array> {
-    if (version.sizeBytes === 0) return NO_BYTES;
-    let ownFailure: unknown;
-    try {
-      const own = this.#replica.content(path, version.operation.random);
-      if (own !== undefined && checksumOf(own) === version.checksum) return own;
-    } catch (error) {
-      if (!isOperatingFailure(error)) throw error;
-      ownFailure = error;
-    }
-    const found = await this.fromOthers(path, configuration, version);
-    if ("error" in found) throw ownFailure ?? found.error;
+    const found = await this.find(path, configuration, version);
+    if ("error" in found) throw found.ownFailure ?? found.error;
     return found.bytes;
   }
 
   /**
-   * Fetches the verified inline bytes from another replica. Empty content is returned without a request. The result `lost` means
-   * that all other replicas answered, and none has an intact copy.
+   * Like `inlineBytes`, but null if thin rows have lost too many shards, as after a restored snapshot or an accepted loss. The
+   * head must then go on without the bytes, or its file could never be changed, and its partition never move (P77).
    */
-  async fromOthers(
-    path: Path,
-    configuration: Configuration,
-    version: Version,
-  ): Promise<{ readonly bytes: Uint8Array } | { readonly lost: boolean; readonly error: QdfsError }> {
-    const tally = new Tally(configuration, () => 1);
-    const what = `the content of version ${version.version} of ${path}`;
-    if (version.sizeBytes === 0) return { bytes: NO_BYTES };
-    tally.no(this.#peers.self, "has no intact copy");
-    let lost = true;
-    for (const node of this.#peers.inOrder(replicasOf(configuration))) {
-      if (node === this.#peers.self) continue;
-      const found = await this.#fetch(node, path, configuration, version);
-      if ("bytes" in found) return found;
-      tally.no(node, found.cause);
-      lost &&= found.answered;
-    }
-    return { lost, error: tally.unavailable(what) };
+  async bytesUnlessLost(path: Path, configuration: Configuration, version: Version): Promise<Uint8Array | null> {
+    const found = await this.find(path, configuration, version);
+    if ("bytes" in found) return found.bytes;
+    if (found.lost && found.wasThin && found.ownFailure === undefined) return null;
+    throw found.ownFailure ?? found.error;
   }
 
-  async #fetch(
-    node: NodeNumber,
+  /** Asks as few replicas as necessary, beginning with this one. */
+  async find(path: Path, configuration: Configuration, version: Version): Promise<{ readonly bytes: Uint8Array } | NotFound> {
+    if (version.sizeBytes === 0) return { bytes: NO_BYTES };
+    const pieces = new Pieces(version);
+    let ownFailure: unknown;
+    try {
+      const own = this.#replica.content(path, version.operation.random);
+      if (own !== undefined) pieces.add(own);
+    } catch (error) {
+      if (!isOperatingFailure(error)) throw error;
+      ownFailure = error;
+    }
+    return pieces.content ? { bytes: pieces.content } : await this.#fromOthers(path, configuration, version, pieces, ownFailure);
+  }
+
+  async #fromOthers(
     path: Path,
     configuration: Configuration,
     version: Version,
-  ): Promise<{ readonly bytes: Uint8Array } | { readonly cause: string; readonly answered: boolean }> {
-    try {
-      const request = { fetch: { path, random: version.operation.random } };
-      const { fetched } = await this.#peers.call(node, configuration.number, request, QUORUM_TIMEOUT_MS);
-      if (!fetched?.held) return { cause: "does not hold the bytes", answered: true };
-      if (checksumOf(fetched.content) === version.checksum) return { bytes: fetched.content };
-      return { cause: "holds damaged bytes", answered: true };
-    } catch (error) {
-      if (!isOperatingFailure(error)) throw error;
-      return { cause: messageOf(error), answered: false };
+    pieces: Pieces,
+    ownFailure: unknown,
+  ): Promise<{ readonly bytes: Uint8Array } | NotFound> {
+    const { self } = this.#peers;
+    const tally = new Tally(configuration, () => 1);
+    tally.no(self, pieces.hasShards ? ONLY_A_SHARD : "has no intact copy");
+    let lost = true;
+    const ask = async (node: NodeNumber): Promise<void> => {
+      try {
+        const request = { fetch: { path, random: version.operation.random } };
+        const { fetched } = await this.#peers.call(node, configuration.number, request, QUORUM_TIMEOUT_MS);
+        if (!fetched?.held) tally.no(node, "does not hold the bytes");
+        else tally.no(node, pieces.add(fetched.content) ? ONLY_A_SHARD : "holds damaged bytes");
+      } catch (error) {
+        if (!isOperatingFailure(error)) throw error;
+        tally.no(node, messageOf(error));
+        lost = false;
+      }
+    };
+    const others = this.#peers.inOrder(replicasOf(configuration)).filter((node) => node !== self);
+    while (others.length > 0) {
+      await Promise.all(others.splice(0, pieces.lacking).map(ask));
+      if (pieces.content) return { bytes: pieces.content };
     }
+    const error = tally.unavailable(`the content of version ${version.version} of ${path}`);
+    return { lost, wasThin: pieces.hasShards, error, ownFailure };
   }
 }
+
+const ONLY_A_SHARD = "holds only a shard";

@@ -89,7 +89,7 @@ async function contentsOf({ contents, maps }: Parts, path: Path, version: Versio
     return [await contents.inlineBytes(path, configuration, version)];
   } catch (error) {
     if (codeOf(error) !== "QUORUM_UNAVAILABLE") throw error;
-    const found = await contents.fromOthers(path, configuration, version);
+    const found = await contents.find(path, configuration, version);
     if ("lost" in found && found.lost) return undefined;
     throw error;
   }

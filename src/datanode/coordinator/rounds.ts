@@ -197,7 +197,7 @@ export class Rounds {
   /** Proposes the value that phase 1 showed, with its inline bytes, at the prepared ballot (P6). */
   async settle(attempt: Attempt, at: Try, prepared: Promises, onAccept: OnAccept = () => undefined): Promise<"chosen" | "retry"> {
     const head = this.headFound(attempt.path, prepared.accepted, prepared);
-    const bytesOf = (version: Version) => this.#contents.inlineBytes(attempt.path, at.configuration, version);
+    const bytesOf = (version: Version) => this.#contents.bytesUnlessLost(attempt.path, at.configuration, version);
     const contents = await Promise.all(broughtBy(head).map(bytesOf));
     await this.requireReachable(at.configuration);
     const proposed = await this.propose(attempt, at, encodeValue(head, contents), onAccept);
@@ -275,13 +275,18 @@ function decoded(path: Path, head: Uint8Array): Head {
   }
 }
 
-/** Encodes a head for an accept. `contents` has the inline bytes of the versions that the accept introduces. */
-export function encodeValue(head: Head, contents: readonly Uint8Array[]): Value {
+/**
+ * Encodes a head for an accept. `brought` has the inline bytes of the versions that the accept introduces. If some are lost
+ * (null), all replicas had the head before, and it goes without bytes, so that each keeps what it has (P77).
+ */
+export function encodeValue(head: Head, brought: readonly (Uint8Array | null)[]): Value {
   const bytes = headCodec.encode(head);
   if (bytes.length > HEAD_BYTES_MAX + roomForEnvelopes(head)) {
     throw new QdfsError("BAD_REQUEST", `the file's head would have ${bytes.length} bytes, at most ${HEAD_BYTES_MAX} are allowed`);
   }
-  const inline = isInline(head.current);
+  const isComplete = brought.every((content) => content !== null);
+  const contents = isComplete ? brought : [];
+  const inline = isComplete && isInline(head.current);
   const content = (inline ? contents[0] : undefined) ?? NO_BYTES;
   return { head: bytes, content, random: head.current.operation.random, inline, combined: inline ? contents.slice(1) : contents };
 }

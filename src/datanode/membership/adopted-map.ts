@@ -19,6 +19,7 @@
 
 import { QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
+import { thinBytesMin } from "../../core/cluster/capacity/thin-rows.ts";
 import { checkedMap } from "../../core/cluster/levels/check-map.ts";
 import { storeLevelOf } from "../../core/cluster/levels/store-level.ts";
 import {
@@ -275,6 +276,10 @@ export class AdoptedMap {
   /** The number of the file's adopted configuration. Undefined if this node is not a replica of the file. */
   numberOf(path: Path): number | undefined {
     return this.numberOfPartition(partitionOf(this.#map, path));
+  }
+
+  get thinBytesMin(): number {
+    return thinBytesMin(this.map.policy);
   }
 
   awaitsComparison(path: Path, ballot: Ballot): boolean {

@@ -10,9 +10,12 @@
  * Inline bytes are written only if they match the checksum in the head. Every write names the configuration that was in force
  * when the work began, and the replica refuses it if another one is in force by then (P5, P15).
  */
+
 import { checksumOf } from "../../core/base/checksum.ts";
 import { assert, QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
+import { thinPiecesIn } from "../../core/cluster/capacity/thin-rows.ts";
+import { piecesNeeded } from "../../core/erasure/row-shard.ts";
 import { CONTROL_CALL_MS, OPERATION_BUDGET_MS, QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { ballotIn, compareBallots, isAbsent, sameBallot } from "../../core/register/ballot.ts";
@@ -57,7 +60,7 @@ export interface RestoredContent {
   readonly wasMissing: boolean;
   /** Why the bytes could not be fetched and written. Undefined on success. */
   readonly failure?: QdfsError;
-  /** Whether all other replicas answered, and none of them has the bytes. */
+  /** Whether all other replicas answered, and their pieces do not give the bytes. */
   readonly isLost: boolean;
 }
 
@@ -89,7 +92,7 @@ export class Reconciler {
     maps.checkPartition(maps.partitionOf(path), configuration.number); // the replicas may have changed during the settle
     if (isAbsent(accepted)) return { sizeBytes: 0, lost: 0 };
     let lost = 0;
-    for await (const { version, failure, isLost } of this.contents(path, configuration)) {
+    for await (const { version, failure, isLost } of this.contents(path, configuration, "fitting")) {
       if (failure === undefined) sizeBytes += version.sizeBytes;
       else if (isLost) lost += 1;
       else throw failure; // at once: the caller waits for a limited time, and asks again
@@ -139,9 +142,15 @@ export class Reconciler {
   async learnSettled(path: Path, number: number, settled: Settled): Promise<number> {
     if (!this.#isNew(path, settled) || this.#isErased(path, settled.ballot)) return 0;
     const { current } = await this.#slice.run(() => headCodec.decode(settled.head));
-    const content = isInline(current) ? await this.#parts.coordinator.inlineBytes(path, current) : null;
+    const content = await this.#bytesOf(path, current);
     await this.#learn(path, number, settled.ballot, settled.head, content);
     return content?.length ?? 0;
+  }
+
+  /** The bytes to store with a head whose current version this is. */
+  async #bytesOf(path: Path, version: Version): Promise<Uint8Array | null> {
+    const { contents, maps } = this.#parts;
+    return isInline(version) ? await contents.bytesUnlessLost(path, maps.configurationOf(path), version) : null;
   }
 
   #isNew(path: Path, { ballot }: Settled): boolean {
@@ -163,7 +172,7 @@ export class Reconciler {
     );
     if (usual === undefined) return false;
     const { current } = headCodec.decode(usual.head);
-    const content = isInline(current) ? await coordinator.inlineBytes(path, current) : null;
+    const content = await this.#bytesOf(path, current);
     const { random } = current.operation;
     await replica.learn({ path, ballot, head: usual.head, operationId: random, content, repairs: true, configuration: number });
     return true;
@@ -209,9 +218,14 @@ export class Reconciler {
 
   /**
    * Verifies the inline bytes of every version that the accepted head names. Fetches those that are damaged, and those that are
-   * missing if `brings` is "all". Yields what was wrong.
+   * missing unless `brings` is "damaged". With "fitting", it also makes a shard whole whose k is not that of the configuration's
+   * last set (P76). Yields what was wrong.
    */
-  async *contents(path: Path, configuration: Configuration, brings: "all" | "damaged" = "all"): AsyncGenerator<RestoredContent> {
+  async *contents(
+    path: Path,
+    configuration: Configuration,
+    brings: "all" | "damaged" | "fitting" = "all",
+  ): AsyncGenerator<RestoredContent> {
     const { maps, peers } = this.#parts;
     const { head } = this.#parts.replica.accepted(path);
     const { contents } = await this.#slice.run(() => holdingsOf(maps.map, maps.self, path, decodeHeld(head)));
@@ -220,15 +234,23 @@ export class Reconciler {
       // Send a request to the local replica, so that the answer comes after any write of the file that is waiting for the disk.
       const { fetched } = await peers.call(maps.self, configuration.number, { fetch: { path, random } }, QUORUM_TIMEOUT_MS);
       const isHeld = fetched?.held === true;
-      if (isHeld ? checksumOf(fetched.content) === version.checksum : brings === "damaged") continue;
+      const k = isHeld ? piecesNeeded(fetched.content, version) : undefined;
+      const fits = k === 1 || (k !== undefined && (brings !== "fitting" || k === thinPiecesIn(maps.map, configuration)));
+      if (isHeld ? fits : brings === "damaged") continue;
       // The file may be written meanwhile. If a newer head has dropped the version, its bytes are gone, and nothing is wrong.
       if (!this.#isNamed(path, version)) continue;
-      const failed = await this.#fetch(path, configuration, version, isHeld ? 0 : version.sizeBytes);
+      const failed = await this.#fetch(path, configuration, version, isHeld && k === undefined ? 0 : version.sizeBytes);
       if (this.#isNamed(path, version)) yield { version, wasMissing: !isHeld, isLost: false, ...failed };
     }
   }
 
-  /** Fetches a version's inline bytes from another replica and stores them. Returns the failure, or undefined on success. */
+  /** Replaces this replica's shard of a version by the whole bytes (P76). @throws QdfsError */
+  async makeWhole(path: Path, configuration: Configuration, version: Version): Promise<void> {
+    const failed = await this.#fetch(path, configuration, version, version.sizeBytes);
+    if (failed?.failure) throw failed.failure;
+  }
+
+  /** Fetches a version's inline bytes from other replicas and stores them. Returns the failure, or undefined on success. */
   async #fetch(
     path: Path,
     configuration: Configuration,
@@ -236,7 +258,7 @@ export class Reconciler {
     addedBytes: number,
   ): Promise<Pick<RestoredContent, "failure" | "isLost"> | undefined> {
     const { contents, repairSpace } = this.#parts;
-    const found = await contents.fromOthers(path, configuration, version);
+    const found = await contents.find(path, configuration, version);
     if ("error" in found) return { failure: found.error, isLost: found.lost };
     try {
       await repairSpace.use(addedBytes, "inline", () => this.storeContent(path, configuration, version, found.bytes));
@@ -247,11 +269,11 @@ export class Reconciler {
     }
   }
 
-  /** Stores the inline bytes of a version. The caller has verified them. */
-  storeContent(path: Path, configuration: Configuration, version: Version, content: Uint8Array): Promise<void> {
+  /** Stores the inline bytes of a version, which the caller has verified. With `thinsAt`, they are a shard (ContentWrite). */
+  storeContent(path: Path, configuration: Configuration, version: Version, content: Uint8Array, thinsAt?: Ballot): Promise<void> {
     const head = headCodec.encode(headAlone(version));
     const { random } = version.operation;
-    return this.#parts.replica.fill({ path, operationId: random, head, content, configuration: configuration.number });
+    return this.#parts.replica.fill({ path, operationId: random, head, content, thinsAt, configuration: configuration.number });
   }
 
   /** Whether the accepted head names the version. False if the file was erased. */

@@ -12,7 +12,6 @@
  * A replica that *joins* lacks what the migration has not copied yet. That is not a fault: before the replica counts alone, the
  * migration brings everything, verified (P16). Only damaged data that it already holds is repaired.
  */
-import { checksumOf } from "../../core/base/checksum.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
@@ -208,12 +207,6 @@ export class RegisterRepair {
   get #isJoining(): boolean {
     return roleIn(this.#configuration, this.#parts.maps.self) === "joining";
   }
-}
-
-/** What is wrong with the inline bytes. Undefined if nothing is. */
-export function validateContent(content: Uint8Array | null | undefined, version: Version): string | undefined {
-  if (content === null || content === undefined) return version.sizeBytes === 0 ? undefined : MISSING_BYTES;
-  return checksumOf(content) === version.checksum ? undefined : BAD_BYTES;
 }
 
 /** What is wrong with a row's head, without comparing it. Undefined if nothing is. `found` is the decoded head. */

@@ -21,6 +21,7 @@ import { formatDuration } from "../../core/base/units.ts";
 import { chunkPartitionOf, configurationOf, partitionOf, replicasOf } from "../../core/cluster/map/map.ts";
 import { isJoining } from "../../core/cluster/map/rebalance-plan.ts";
 import type { ChunkFiles, ChunkRow, NodeStore, StoredRow } from "../../core/datanode-ports.ts";
+import { piecesNeeded } from "../../core/erasure/row-shard.ts";
 import { CONTROL_CALL_MS, MIB } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { isInline } from "../../core/register/head.ts";
@@ -36,9 +37,10 @@ import type { CopyFaults } from "../health/copy-faults.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
 import type { FileRepair } from "../reconciler/file-repair.ts";
-import { validateContent, validateHead } from "../reconciler/register-repair.ts";
+import { validateHead } from "../reconciler/register-repair.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Stripes } from "../stripes/stripes.ts";
+import type { Thinner } from "../thinning/thinner.ts";
 import { formatScrubState, newPass, parseScrubState, type ScrubState } from "./scrub-state.ts";
 
 /** The scrub's rate is chosen so that a pass takes this share of the period. */
@@ -76,6 +78,7 @@ export interface ScrubParts {
   readonly files: ChunkFiles;
   readonly stripes: Stripes;
   readonly fileRepair: FileRepair;
+  readonly thinner: Thinner;
   readonly maps: AdoptedMap;
   readonly peers: Peers;
   readonly alarms: Alarms;
@@ -383,7 +386,9 @@ export class Scrub {
     if (head === undefined || validateHead(row, head) !== undefined) return false;
     if (isInline(head.current)) {
       state.contents += 1;
-      if (validateContent(row.content, head.current) !== undefined) return false;
+      const k = row.content === null ? undefined : piecesNeeded(row.content, head.current);
+      if (k !== undefined) this.#parts.thinner.found(row, head.current, k);
+      else if (row.content !== null || head.current.sizeBytes > 0) return false;
     }
     return row.held === undefined || (await this.#parts.fileRepair.holdsAll(head, row.path, row.held));
   }

@@ -20,7 +20,7 @@ export function archivedRegisters({ path, archived }: Read): readonly Path[] | u
 export function readArchive(replica: Replica, read: Read, body: RequestBody, reply: Reply): void {
   const { path, want } = read;
   // Only the archive of a file is known to be in the partition that has been checked.
-  if (fileOf(path) !== path || !path.startsWith("/") || want === Want.CONTENT)
+  if (fileOf(path) !== path || !path.startsWith("/") || want === Want.CONTENT || want === Want.SHARD)
     throw new QdfsError("BAD_REQUEST", "only the heads of a file's archived versions can be read together");
   const registers = archivedRegisters(read) ?? [];
   const found = new Array<Held | null | undefined>(registers.length);

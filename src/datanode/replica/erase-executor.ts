@@ -20,6 +20,8 @@ import {
 
 /** The parts of the adopted map that a replica needs. */
 export interface ReplicaMaps {
+  /** The size from which inline content may be a shard (P75). */
+  readonly thinBytesMin: number;
   /** The number of the file's configuration in force. Undefined if this node is not a replica of the file. */
   numberOf(path: Path): number | undefined;
   numberOfPartition(partition: number): number | undefined;

@@ -4,7 +4,7 @@
  */
 
 import { NO_BYTES } from "../../core/base/bytes.ts";
-import { assert, QdfsError } from "../../core/base/errors.ts";
+import { assert, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import type { AcceptWrite, Erasure, NodeStore, VersionBytes } from "../../core/datanode-ports.ts";
 import { Acceptor } from "../../core/register/acceptor.ts";
@@ -16,6 +16,7 @@ import { headAlone, keptVersion } from "../../core/register/head.ts";
 import { headCodec } from "../../core/wire/codec.ts";
 import { failureAnswer } from "../../core/wire/failure.ts";
 import { type Accept, type AnswerBody, type Fetch, type Prepare, type Read, Want } from "../../core/wire/generated/messages.ts";
+import { currentSizeBytes } from "../../core/wire/head-summary.ts";
 import {
   type AcceptedValue,
   type CommitBatch,
@@ -227,19 +228,22 @@ export class Executor {
     // Without the mark, readers and repairs have the file settled, which compares the heads of all replicas (P34).
     const chosen = accepted.chosen && !this.#maps.awaitsComparison(path, ballot);
     const forgotten = isAbsent(ballot) ? this.#erasureAt(path).forgotten : undefined;
-    if (want === Want.BALLOT) {
+    const mayHaveShard = want === Want.SHARD && sizeIn(accepted, version) >= this.#maps.thinBytesMin;
+    if (want === Want.BALLOT || (want === Want.SHARD && !mayHaveShard)) {
       const held = { ballot, head: NO_BYTES, chosen, content: NO_BYTES, contentHeld: false, forgotten };
       this.#answer(entry, path, batch, { held });
       return;
     }
-    if (want === Want.CONTENT && batch.staged.has(path)) {
+    if (want !== Want.HEAD && batch.staged.has(path)) {
       this.#postpone(entry); // its bytes are not on disk yet; read them after this commit
       return;
     }
-    const content = want === Want.CONTENT ? inlineBytes(this.#store, path, accepted, version) : undefined;
+    const stored = want === Want.HEAD ? undefined : inlineBytes(this.#store, path, accepted, version);
+    const content = mayHaveShard && stored !== undefined && stored.length >= sizeIn(accepted, version) ? undefined : stored;
+    const head = mayHaveShard ? NO_BYTES : accepted.head;
     const contentHeld = content !== undefined;
     this.#answer(entry, path, batch, {
-      held: { ballot, head: accepted.head, chosen, content: content ?? NO_BYTES, contentHeld, forgotten },
+      held: { ballot, head, chosen, content: content ?? NO_BYTES, contentHeld, forgotten },
     });
   }
 
@@ -266,6 +270,16 @@ function inlineBytes(store: NodeStore, path: Path, { ballot, head }: AcceptedVal
   if (number === 0) return store.current(path)?.content ?? undefined;
   const version = keptVersion(headCodec.decode(head), number);
   return version === undefined ? undefined : store.content(path, version.operation.random);
+}
+
+/** The size of version `number`. It is 0 if the head lacks it, or is damaged: the ballot is still of use to the reader. */
+function sizeIn({ head }: AcceptedValue, number: number): number {
+  try {
+    return number === 0 ? currentSizeBytes(head) : (keptVersion(headCodec.decode(head), number)?.sizeBytes ?? 0);
+  } catch (error) {
+    if (!isOperatingFailure(error)) throw error;
+    return 0;
+  }
 }
 
 /** The inline bytes that an accept brings for earlier versions, oldest first (P38). */

@@ -99,8 +99,8 @@ export class Replica {
   }
 
   /**
-   * Replaces damaged or missing bytes of a version. Resolves when they are durable, or when the accepted head does not name the
-   * version.
+   * Replaces the bytes of a version: damaged or missing ones, or whole ones by a shard. Resolves when they are durable, or when
+   * the accepted head does not name the version.
    */
   fill(filling: ContentRefill): Promise<void> {
     return this.#durable((reply) => ({ kind: "fill", request: filling, reply }));

@@ -79,7 +79,10 @@ export class PlannedRoom {
 function place(empty: ClusterMap, code: Code, weights: readonly number[]): ClusterMap {
   const unset = { grpc: "", http: "", zone: "", diskId: "", hostId: "planned", state: NodeState.UP };
   const nodes = weights.map((weight, index) => ({ ...unset, number: index + 1, weight }));
-  const storage = code.k === 0 ? null : { ...code, directShards: true, dropCopiesAfterMs: DROP_COPIES_AFTER_MS, holders: [] };
+  const storage =
+    code.k === 0
+      ? null
+      : { ...code, directShards: true, codesSmallFiles: true, dropCopiesAfterMs: DROP_COPIES_AFTER_MS, holders: [] };
   // `qdfs server` creates a store with the newest formats.
   const plain = { ...empty, storeLevel: STORE_LEVEL, nodes, storage, partitions: firstAssignment(nodes, empty.policy) };
   const fitted = fitWeights(plain, new Map(nodes.map(({ number, weight }) => [number, weight])));

@@ -8,6 +8,7 @@ import { andList } from "../../core/base/text.ts";
 import { formatSize } from "../../core/base/units.ts";
 import { inlineLimitOf } from "../../core/cluster/capacity/inline-limit.ts";
 import { codeFor } from "../../core/cluster/capacity/storage.ts";
+import { inlineBytesPerReplica } from "../../core/cluster/capacity/thin-rows.ts";
 import { fileSystemOf, totalSpaceOf } from "../../core/cluster/capacity/total-space.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import { KIB, MIB } from "../../core/limits.ts";
@@ -57,7 +58,8 @@ export class SpaceEstimate {
     this.#versions += count;
     this.#copyBytes += count * n * VERSION_OVERHEAD_BYTES;
     if (sizeBytes <= inlineLimitOf(this.#map)) {
-      this.#copyBytes += count * n * (sizeBytes + Math.min(sizeBytes, PAGE_SLACK_BYTES_MAX));
+      const rowBytes = inlineBytesPerReplica(this.#map, sizeBytes);
+      this.#copyBytes += count * n * (rowBytes + Math.min(rowBytes, PAGE_SLACK_BYTES_MAX));
       return;
     }
     const chunkBytes = chunkSizeFor(sizeBytes, chunkSizeBytes);

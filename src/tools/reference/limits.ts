@@ -58,7 +58,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "a file whose size is known when its upload begins": size(FILE_BYTES_MAX),
     "a file from a pipe, with the default chunk size": size(CHUNKS_MAX * CHUNK_BYTES_DEFAULT),
     "a small file, which is stored in the database instead of in chunks": size(INLINE_BYTES_MAX),
-    "the same with one DataNode, if its size is known in advance": size(LARGE_INLINE_BYTES_MAX),
+    "the same with one DataNode or with shards of small files, if its size is known in advance": size(LARGE_INLINE_BYTES_MAX),
     "the metadata of a version, keys and values together": size(METADATA_BYTES_MAX),
     "its content type and author together": `${count(TYPE_AND_AUTHOR_CHARS_MAX)} characters`,
     "the HTTP headers and tags of a version together": size(HEADERS_BYTES_MAX),

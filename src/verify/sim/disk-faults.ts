@@ -9,6 +9,7 @@ import type { CopiedDisks } from "./copied-disks.ts";
 import type { Departures } from "./departures.ts";
 import type { Disk } from "./disk.ts";
 import type { ClusterShape } from "./first-map.ts";
+import { holdContent } from "./invariants/thin-rows.ts";
 import type { Heal, Inject, NetworkFaults } from "./network-faults.ts";
 import { type PlannedFault, pick } from "./plan.ts";
 import type { ProcessFaults } from "./process-faults.ts";
@@ -112,9 +113,7 @@ export class DiskFaults {
     const inline = disk.store.rows
       .paths()
       .flatMap((path) => disk.store.rows.contents(path).map((operationId) => ({ path, random: operationId })))
-      .filter(({ path, random }) =>
-        others(partitionOf(map, path)).some(({ store }) => store.content(path, random) !== undefined),
-      );
+      .filter(({ path, random }) => holdContent(others(partitionOf(map, path)), path, random));
     if (chunks.length + inline.length === 0) return undefined;
     this.damaged.add(disk);
     const at = Math.floor(which * (chunks.length + inline.length));

@@ -95,6 +95,7 @@ export function storeOf(disk: Disk, proc: SimProcess): NodeStore {
     register: (path) => store.register(path),
     current: (path) => store.current(path),
     content: (path, operationId) => store.content(path, operationId),
+    sequenceOf: (path, operationId) => store.sequenceOf(path, operationId),
     commit: (writes) => {
       proc.use();
       return proc.over ? never() : store.commit(writes).finally(() => proc.awake());

@@ -209,6 +209,8 @@ const LAID_OUT = {
   pacesMs: [30, 100],
 } as const;
 const STRIPES = { ambush: 5, crash: 1, "power-loss": 1, "death-at-await": 1, isolate: 1, "one-way": 1, freeze: 1 } as const;
+const THIN = { ...CODED, chunkedShare: 0.05, codes: [TWO_ONE, TWO_TWO], spare: [0, 1] } as const;
+const THINNING = { crash: 1, "power-loss": 1, "death-at-await": 1, isolate: 1, "one-way": 1, freeze: 1, "slow-link": 1 } as const;
 
 export const RECIPES: readonly Recipe[] = [
   {
@@ -730,6 +732,20 @@ export const RECIPES: readonly Recipe[] = [
     mostlyReads: true,
     directShards: true,
     largeChunks: true,
+  },
+  {
+    ...THIN,
+    name: "thin-rows",
+    summary: "small files become shards in their rows, with crashes, cuts, damage, lost rows and lost disks",
+    weights: { ...THINNING, "bit-flip": 4, "row-loss": 1, dead: 3, wipe: 0.5, "full-disk": 1, "copied-disk": 0.5, storage: 1 },
+    quorum: { n: 4, w: 3, r: 2 },
+  },
+  {
+    ...THIN,
+    name: "thin-moves",
+    summary: "small files are shards in their rows, while DataNodes join, leave and die, and the quorum and the code change",
+    weights: { ...THINNING, quorum: 8, join: 2, drain: 3, dead: 2, away: 1, storage: 1.5, "supernode-loss": 0.5 },
+    quorum: { n: 5, w: 3, r: 3 },
   },
   {
     ...BASE,

@@ -26,6 +26,7 @@ import { MapInvariants } from "./invariants/maps.ts";
 import { RegisterInvariants } from "./invariants/registers.ts";
 import { notAsWished, unneededShard } from "./invariants/stored-stripes.ts";
 import { StripeInvariants, type StripeStep } from "./invariants/stripes.ts";
+import { notThinned, ThinRowInvariants } from "./invariants/thin-rows.ts";
 import { checkTimeDuring, startWithoutFirst } from "./invariants/time.ts";
 import { waitsForReplicas } from "./invariants/waiting.ts";
 import { checkWindow } from "./invariants/window.ts";
@@ -52,7 +53,7 @@ export interface RunResult {
   /** How many faults of each kind were applied. */
   readonly faults: ReadonlyMap<FaultKind, number>;
   /** How often DataNodes took each step of erasure coding. */
-  readonly stripeSteps: ReadonlyMap<StripeStep, number>;
+  readonly stripeSteps: ReadonlyMap<StripeStep | "thinned", number>;
   readonly virtualMs: number;
   readonly steps: number;
   /** Empty unless requested. */
@@ -80,6 +81,7 @@ const CONVERGED: readonly Look[] = [
 ];
 const CODED: readonly Look[] = [
   ["a chunk is not stored as the map wishes", notAsWished],
+  ["a row does not have the form that the map wishes", notThinned],
   ["a shard is left that nobody needs", unneededShard],
 ];
 const PURGE_PAUSE_MS = 50;
@@ -119,6 +121,7 @@ class Run {
   readonly #registers: RegisterInvariants;
   readonly #maps: MapInvariants;
   readonly #stripes: StripeInvariants;
+  readonly #thinRows: ThinRowInvariants;
   readonly #faults: Faults;
   readonly #view: DiskView;
   readonly #chosen: ChosenMaps;
@@ -143,6 +146,7 @@ class Run {
         this.#maps.durable(disk, writes);
         if (hasSeveral && writes.map !== undefined) this.#chosen.shown(`${disk.key} adopts`, writes.map);
         this.#stripes.durable(disk, writes);
+        this.#thinRows.durable(disk, writes);
         if (writes.stripes?.length || writes.shards?.length) this.#faults.stripes.stepped(disk);
       },
       deletes: (disk, name) => {
@@ -183,6 +187,7 @@ class Run {
     this.#registers = new RegisterInvariants(this.#violations, this.#view, plan.shape.keepVersions);
     const dropCopiesAfterMs = plan.shape.coding?.dropCopiesAfterMs ?? 0;
     this.#stripes = new StripeInvariants(this.#violations, this.#view, this.#runtime.clock, dropCopiesAfterMs);
+    this.#thinRows = new ThinRowInvariants(this.#violations, this.#view, (path) => this.#registers.chain(path).at(-1)?.head);
     const onRemoved = (disk: Disk): void => this.#stripes.removed(disk);
     this.#chosen = new ChosenMaps(this.#violations, this.#cluster.firstMap);
     const several = { maps: this.#chosen, operator: () => this.#several?.operator };
@@ -201,7 +206,7 @@ class Run {
       violations: this.#violations.all,
       operationsChecked,
       faults: this.#faults.counts,
-      stripeSteps: this.#stripes.steps,
+      stripeSteps: new Map([...this.#stripes.steps, ...this.#thinRows.steps]),
       virtualMs: this.#runtime.clock.monotonicMs(),
       steps: this.#trace.steps,
       trace: this.#trace.lines,

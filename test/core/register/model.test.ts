@@ -1,6 +1,6 @@
 /**
- * Explores the models of the register, of several SuperNodes and of stripes. They are specifications, so the default run leaves
- * them out. The planted bugs (verify/sim) break the same rules in the code.
+ * Explores the models of the register, of several SuperNodes, of stripes and of thin rows. They are specifications, so the
+ * default run leaves them out. The planted bugs (verify/sim) break the same rules in the code.
  */
 import { beforeAll, describe, expect, test } from "bun:test";
 import type { Model } from "../../../src/tools/model-check.ts";

@@ -3,8 +3,8 @@
  *
  * * Register, change log and inline bytes share the table `accepted`, so that an accept is a single insert. `content` is its last
  *   column, so that a head is read without the overflow pages of the content.
- * * Rows never change, so 4 KiB of content are written once, in the order of arrival. The only exception: bad bytes are replaced
- *   in place.
+ * * Rows never change, so 4 KiB of content are written once, in the order of arrival. The exceptions: bad bytes are replaced in
+ *   place, and so are whole bytes by a shard (P75).
  * * Sequences never repeat (P19), because the highest row is only removed by a transaction that inserts a higher one, or that
  *   drops or erases files and writes `last`. A trim never removes a path's highest row, and the highest row of the table is also
  *   the highest of its path.
@@ -158,7 +158,10 @@ export function nodeStatements(database: Database) {
       1,
     ),
     rewriteHead: database.prepare<[]>("UPDATE accepted SET head = ? WHERE sequence = ?"),
-    rewrite: database.prepare<[]>("UPDATE accepted SET random = ?, head = ?, content = ? WHERE sequence = ?"),
+    /** Assigning the key makes SQLite delete and insert the row, which merges pages that shorter content leaves half empty. */
+    rewrite: database.prepare<[]>(
+      "UPDATE accepted SET sequence = sequence, random = ?, head = ?, content = ? WHERE sequence = ?",
+    ),
     firstSequence: database.prepare<[number | null]>("SELECT min(sequence) FROM accepted"),
     rootPage: database.prepare<[number]>("SELECT rootpage FROM sqlite_schema WHERE name = ?"),
     lastSequence: database.prepare<[number | null]>("SELECT max(sequence) FROM accepted"),

@@ -34,7 +34,7 @@ import { SLOW_FLUSH_MS } from "../files/group-flush.ts";
 import type { SealingKey } from "../files/sealing-key.ts";
 import { readWipeRecord, type WipeRecord } from "../pages/wipe-record.ts";
 import { type Walk, walkToKey, walkToRow } from "../sqlite/btree-walk.ts";
-import { LOW_DISK } from "../sqlite/copy-guard.ts";
+import { LOW_DISK, logFileBytes } from "../sqlite/copy-guard.ts";
 import { PagePrefetcher } from "../sqlite/page-prefetcher.ts";
 import { type RewriteSizes, removeUnfinishedRewrite, rewriteDatabase } from "../sqlite/rewrite.ts";
 import { Database, type DatabaseOptions, LARGE_PAGE_BYTES } from "../sqlite/sqlite.ts";
@@ -95,6 +95,11 @@ const FLUSH_HERE_MS = 1;
 /** The free pages that a database keeps for new rows, so that it does not shrink and grow all the time. */
 const SLACK_BYTES = 32 * MIB;
 const LOW_DISK_SLACK_BYTES = MIB;
+/**
+ * Thin rows need much less than the whole bytes before them (P75). So when none has been written for this many calls of `shrink`,
+ * all free pages and the log's space are returned, unless they are less than this together.
+ */
+const AFTER_THINNING = { quietCalls: 10, bytesMin: MIB / 2 } as const;
 const VACUUM_GAIN_BYTES_MIN = 4 * MIB;
 /** A running DataNode rewrites its database only if at most this much is in use, because it is blocked meanwhile. */
 const VACUUM_USED_BYTES_MAX = 64 * MIB;
@@ -143,6 +148,8 @@ export class SqliteNodeStore implements NodeStore {
   #committing: NodeCommit | undefined;
   /** The sequence at the last call of `maintain`. */
   #maintainedSequence = 0;
+  /** The calls of `shrink` since rows were last thinned. Undefined once their space has been returned. */
+  #callsSinceThinning: number | undefined;
   #hasCommitted = false;
   #isClosed = false;
   readonly remains: NodeWipe;
@@ -362,6 +369,10 @@ export class SqliteNodeStore implements NodeStore {
     });
   }
 
+  sequenceOf(path: Path, operationId: string): number | undefined {
+    return this.#damage.attempt("paths", () => this.#index.rowOf(path, operationId)?.sequence);
+  }
+
   /**
    * The transaction runs at once, and the flush that makes it durable runs on another thread. Reads show the commit only after
    * the flush. So if the flush fails, no caller has seen any of it, and the failure is final.
@@ -369,6 +380,7 @@ export class SqliteNodeStore implements NodeStore {
   async commit(writes: NodeWrites): Promise<void> {
     assert(this.#committing === undefined, "one commit at a time");
     this.#committing = this.#newCommit(writes);
+    if (writes.contents?.some(({ thinsAt }) => thinsAt !== undefined)) this.#callsSinceThinning = 0;
     try {
       await this.#commit(writes);
     } finally {
@@ -682,6 +694,7 @@ export class SqliteNodeStore implements NodeStore {
     if (this.#committing !== undefined || this.#checkpointing !== undefined) return true;
     if (isLow) this.#deleteTrimmed();
     const reusableBytes = this.reusableBytes();
+    if (!this.#isDiskLow && this.#hasThinningEnded(reusableBytes)) return this.#returnAllSpace(reusableBytes);
     if (reusableBytes <= (isLow ? LOW_DISK_SLACK_BYTES : SLACK_BYTES)) return false;
     if (this.needsRewrite()) {
       const usedBytes = this.#database.usedBytes();
@@ -695,6 +708,32 @@ export class SqliteNodeStore implements NodeStore {
     if (freeBytes + reusableBytes < FREE_BYTES_MIN && reusableBytes <= SLACK_BYTES / 2) return false;
     if (isLow) this.#database.copyGuard.giveUp(LOW_DISK);
     return this.#shrinkStep();
+  }
+
+  #hasThinningEnded(reusableBytes: number): boolean {
+    if (this.#callsSinceThinning === undefined || ++this.#callsSinceThinning <= AFTER_THINNING.quietCalls) return false;
+    if (reusableBytes + logFileBytes(this.#database.path) >= AFTER_THINNING.bytesMin) return true;
+    this.#callsSinceThinning = undefined;
+    return false;
+  }
+
+  /** Returns some free pages, or truncates the log when none is left. */
+  #returnAllSpace(reusableBytes: number): boolean {
+    const database = this.#database;
+    if (reusableBytes > 0 && !this.needsRewrite()) return this.#shrinkStep();
+    if (database.copyGuard.postpones()) return false;
+    this.#callsSinceThinning = undefined;
+    this.#checkpointing = database
+      .applyLog()
+      .then(() => database.emptyLog())
+      .catch((error: unknown) => {
+        if (codeOf(error) !== "STORAGE_FULL" && !this.#isClosed) throw error;
+      })
+      .then(() => {
+        this.#checkpointing = undefined;
+      });
+    this.#checkpointing.catch(() => undefined); // the next commit reports the failure
+    return false;
   }
 
   #shrinkStep(): boolean {

@@ -220,6 +220,10 @@ export class MemoryNodeStore implements NodeStore {
     return this.rows.find(path, operationId)?.content ?? undefined;
   }
 
+  sequenceOf(path: Path, operationId: string): number | undefined {
+    return this.rows.find(path, operationId)?.sequence;
+  }
+
   damage(): readonly Damage[] {
     const path = this.#reported.has("records") ? undefined : this.rows.damagedPath();
     const heads: Damage[] = path === undefined ? [] : [{ part: "records", why: `the head of ${path} is damaged` }];

@@ -2,8 +2,9 @@
  * Verifies the rows that a scan finds in a damaged node.db, and copies the intact ones. Pending work is left behind (`hints`,
  * `doomed` and `cursors`), because the DataNode finds it again.
  */
-import { checksumOf } from "../../../core/base/checksum.ts";
+
 import { isRegisterName } from "../../../core/base/register-name.ts";
+import { piecesNeeded } from "../../../core/erasure/row-shard.ts";
 import { PARTITIONS } from "../../../core/limits.ts";
 import { isInline } from "../../../core/register/head.ts";
 import { readableHead } from "../../../core/wire/codec.ts";
@@ -145,7 +146,7 @@ export class RowCopier {
     const isPlausible = verdict === "intact" || (verdict === "unchecked" && isRegisterName(path) && isBallot(values.slice(2)));
     const version = isPlausible ? readableHead(bytes)?.current : undefined;
     const isSpoiled =
-      content instanceof Uint8Array && version?.checksum && isInline(version) && checksumOf(content) !== version.checksum;
+      content instanceof Uint8Array && version?.checksum && isInline(version) && piecesNeeded(content, version) === undefined;
     // An object keeps its head, which may hold a lock. But unreadable settings would stop every request that needs them.
     const isUseless = isSpoiled && !["object", "version"].includes(subjectOf(path).kind);
     if (version?.operation.random !== operationId || isUseless) {

@@ -6,6 +6,7 @@ import type { Path } from "../../../core/base/ids.ts";
 import { parseDirectoryPath, ROOT, typedName } from "../../../core/base/path.ts";
 import type { Column } from "../../../core/base/table.ts";
 import { formatFiles, formatSize } from "../../../core/base/units.ts";
+import { inlineBytesPerReplica } from "../../../core/cluster/capacity/thin-rows.ts";
 import { RECLAIMABLE_COLUMNS } from "../../../core/views/files.ts";
 import { Buckets } from "../../../frontends/buckets/buckets.ts";
 import { type BucketOldData, oldDataByBucket } from "../../../frontends/buckets/old-data.ts";
@@ -130,11 +131,18 @@ function formatBuckets(buckets: readonly BucketOldData[] = []): string {
   return `\n\n${table(buckets.slice(0, BUCKETS_SHOWN), BUCKET_COLUMNS)}${more}`;
 }
 
-/** What the cluster's chunks take on disks, as a share of what they would take as copies. */
+/** What the cluster's files take on disks, as a share of what they would take as copies. */
 async function shareOnDisks(client: Client): Promise<number> {
-  const { storage } = client.map.storage ? await client.status({ eventual: true }) : {};
-  if (!storage?.shardBytes) return 1;
+  const { map } = client;
+  const { storage, files = 0, bytes = 0 } = map.storage ? await client.status({ eventual: true }) : {};
+  if (!storage) return 1;
   const { copyBytes, shardBytes, codedBytes } = storage;
-  const asCopiesBytes = copyBytes + client.map.policy.n * codedBytes;
-  return asCopiesBytes === 0 ? 1 : (copyBytes + shardBytes) / asCopiesBytes;
+  const chunksAsCopiesBytes = copyBytes + map.policy.n * codedBytes;
+  // Nobody counts the small files separately, so they are taken to be the rest, and to have the average size.
+  const averageBytes = Math.max(1, Math.round(bytes / Math.max(1, files)));
+  const rowShare = inlineBytesPerReplica(map, averageBytes) / averageBytes;
+  const smallAsCopiesBytes = rowShare === 1 ? 0 : Math.max(0, map.policy.n * bytes - chunksAsCopiesBytes);
+  const asCopiesBytes = chunksAsCopiesBytes + smallAsCopiesBytes;
+  if (asCopiesBytes === 0 || shardBytes + smallAsCopiesBytes === 0) return 1;
+  return (copyBytes + shardBytes + rowShare * smallAsCopiesBytes) / asCopiesBytes;
 }

@@ -29,22 +29,25 @@ export function shortestDropTimeMs(storage: Storage | null | undefined): number 
 export const DOWN_NODE_LIMIT =
   "while a DataNode is down, shards of deleted files stay on the disks and new files take more space, until it returns or is replaced";
 
-/** The minimum shard size. Smaller shards cost more in requests and flushes than they save in bytes. */
+/** A code that covers small files covers all chunks from this size on. Below it, the files of the shards would save little. */
+const SMALL_CODED_BYTES_MIN = 16 * KIB;
+/** The minimum shard size of other codes. */
 const SHARD_BYTES_MIN = 64 * KIB;
-/** No code covers a smaller chunk. */
+/** No other code covers a smaller chunk. */
 const CODED_BYTES_MIN = 256 * KIB;
 /** With a small chunk size, the minimum shard size is the chunk size divided by this, so that full chunks are always coded. */
 const SHARDS_PER_CHUNK_MAX = 32;
 
 /** The size of the smallest chunk that a code with `k` data shards covers. */
-export function codedBytesMin({ chunkSizeBytes }: Pick<Policy, "chunkSizeBytes">, k: number): number {
-  return Math.min(Math.max(CODED_BYTES_MIN, k * SHARD_BYTES_MIN), (k * chunkSizeBytes) / SHARDS_PER_CHUNK_MAX);
+export function codedBytesMin({ chunkSizeBytes }: Pick<Policy, "chunkSizeBytes">, k: number, codesSmallFiles = false): number {
+  const bytesMin = codesSmallFiles ? SMALL_CODED_BYTES_MIN : Math.max(CODED_BYTES_MIN, k * SHARD_BYTES_MIN);
+  return Math.min(bytesMin, (k * chunkSizeBytes) / SHARDS_PER_CHUNK_MAX);
 }
 
 /** The code of chunks of this size. Undefined: they are stored as copies. */
 export function codeFor({ storage, policy }: ClusterMap, sizeBytes: number): Code | undefined {
   if (!storage) return undefined;
-  return sizeBytes >= codedBytesMin(policy, storage.k) ? storage : undefined;
+  return sizeBytes >= codedBytesMin(policy, storage.k, storage.codesSmallFiles) ? storage : undefined;
 }
 
 /** A writer waits for all its shards. Between machines, smaller ones than this would halve the rate of puts. */

@@ -415,6 +415,7 @@ function readRequest(r: StrictReader, outer: number): Message {
       case 490: if (m.uncache === undefined) body += 1; m.uncache = m.uncache == null && !r.merges ? readUncache(r, r.enter()) : r.merged(tag, m.uncache, readUncache); break;
       case 498: if (m.rules === undefined) body += 1; m.rules = m.rules == null && !r.merges ? readReadRules(r, r.enter()) : r.merged(tag, m.rules, readReadRules); break;
       case 562: if (m.share === undefined) body += 1; m.share = m.share == null && !r.merges ? readShare(r, r.enter()) : r.merged(tag, m.share, readShare); break;
+      case 602: if (m.checkPieces === undefined) body += 1; m.checkPieces = m.checkPieces == null && !r.merges ? readCheckPieces(r, r.enter()) : r.merged(tag, m.checkPieces, readCheckPieces); break;
       case 266: m.trace = r.string(); break;
       default: r.skip(tag);
     }
@@ -458,6 +459,7 @@ function writeRequest(w: DirectWriter, m: Message): void {
   if (m.uncache != null) { w.uint32(490).fork(); writeUncache(w, m.uncache); w.ldelim(); }
   if (m.rules != null) { w.uint32(498).fork(); writeReadRules(w, m.rules); w.ldelim(); }
   if (m.share != null) { w.uint32(562).fork(); writeShare(w, m.share); w.ldelim(); }
+  if (m.checkPieces != null) { w.uint32(602).fork(); writeCheckPieces(w, m.checkPieces); w.ldelim(); }
 }
 function readPrepare(r: StrictReader, outer: number): Message {
   const m: Message = { path: "", ballot: null };
@@ -519,7 +521,7 @@ function readRead(r: StrictReader, outer: number): Message {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.path = r.string(); break;
-      case 16: m.want = r.enum("Want", [0,1,2]); break;
+      case 16: m.want = r.enum("Want", [0,1,2,3]); break;
       case 24: m.version = r.uint64(); break;
       case 32: m.age = r.bool(); break;
       case 42: m.cacheGroup = r.string(); break;
@@ -614,6 +616,62 @@ function readFetch(r: StrictReader, outer: number): Message {
 function writeFetch(w: DirectWriter, m: Message): void {
   if (m.path != null) w.uint32(10).string(m.path);
   if (m.random != null) w.uint32(18).string(m.random);
+}
+function readCheckPieces(r: StrictReader, outer: number): Message {
+  const m: Message = { pieces: [] };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.pieces.push(readWantedPiece(r, r.enter())); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeCheckPieces(w: DirectWriter, m: Message): void {
+  if (m.pieces != null) for (const value of m.pieces) { w.uint32(10).fork(); writeWantedPiece(w, value); w.ldelim(); }
+}
+function readWantedPiece(r: StrictReader, outer: number): Message {
+  const m: Message = { path: "", configuration: 0, ballot: null, random: "", sizeBytes: 0, checksum: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.path = r.string(); break;
+      case 16: m.configuration = r.uint32(); break;
+      case 26: m.ballot = m.ballot == null && !r.merges ? readBallot(r, r.enter()) : r.merged(tag, m.ballot, readBallot); break;
+      case 34: m.random = r.string(); break;
+      case 40: m.sizeBytes = r.uint64(); break;
+      case 50: m.checksum = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  if (m.ballot === null) throw new MayBeInPieces("missing required 'ballot'");
+  return m;
+}
+function writeWantedPiece(w: DirectWriter, m: Message): void {
+  if (m.path != null) w.uint32(10).string(m.path);
+  if (m.configuration != null) w.uint32(16).uint32(m.configuration);
+  { w.uint32(26).fork(); writeBallot(w, m.ballot); w.ldelim(); }
+  if (m.random != null) w.uint32(34).string(m.random);
+  if (m.sizeBytes != null) w.uint32(40).uint64(m.sizeBytes);
+  if (m.checksum != null) w.uint32(50).string(m.checksum);
+}
+function readCheckedPieces(r: StrictReader, outer: number): Message {
+  const m: Message = { missing: [] };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: case 8: r.uint32s(tag, m.missing); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeCheckedPieces(w: DirectWriter, m: Message): void {
+  if (m.missing?.length > 0) { w.uint32(10).fork(); for (const value of m.missing) w.uint32(value); w.ldelim(); }
 }
 function readPrecondition(r: StrictReader, outer: number): Message {
   const m: Message = { absent: false, version: 0, random: "", attributes: "" };
@@ -1869,6 +1927,7 @@ function readAnswer(r: StrictReader, outer: number): Message {
       case 490: if (m.uncached === undefined) body += 1; m.uncached = m.uncached == null && !r.merges ? readUncached(r, r.enter()) : r.merged(tag, m.uncached, readUncached); break;
       case 498: if (m.rules === undefined) body += 1; m.rules = m.rules == null && !r.merges ? readBucketRules(r, r.enter()) : r.merged(tag, m.rules, readBucketRules); break;
       case 530: if (m.heldArchive === undefined) body += 1; m.heldArchive = m.heldArchive == null && !r.merges ? readHeldArchive(r, r.enter()) : r.merged(tag, m.heldArchive, readHeldArchive); break;
+      case 602: if (m.checkedPieces === undefined) body += 1; m.checkedPieces = m.checkedPieces == null && !r.merges ? readCheckedPieces(r, r.enter()) : r.merged(tag, m.checkedPieces, readCheckedPieces); break;
       default: r.skip(tag);
     }
   }
@@ -1908,6 +1967,7 @@ function writeAnswer(w: DirectWriter, m: Message): void {
   if (m.uncached != null) { w.uint32(490).fork(); writeUncached(w, m.uncached); w.ldelim(); }
   if (m.rules != null) { w.uint32(498).fork(); writeBucketRules(w, m.rules); w.ldelim(); }
   if (m.heldArchive != null) { w.uint32(530).fork(); writeHeldArchive(w, m.heldArchive); w.ldelim(); }
+  if (m.checkedPieces != null) { w.uint32(602).fork(); writeCheckedPieces(w, m.checkedPieces); w.ldelim(); }
 }
 function readFailure(r: StrictReader, outer: number): Message {
   const m: Message = { code: "", message: "", details: "" };
@@ -2758,7 +2818,7 @@ function writeNodeDirectory(w: DirectWriter, m: Message): void {
   if (m.path != null) w.uint32(18).string(m.path);
 }
 function readStorage(r: StrictReader, outer: number): Message {
-  const m: Message = { k: 0, m: 0, dropCopiesAfterMs: 0, holders: [], dropTimeIsChosen: false };
+  const m: Message = { k: 0, m: 0, dropCopiesAfterMs: 0, holders: [], dropTimeIsChosen: false, codesSmallFiles: false };
   let direct = 0;
   while (r.pos < r.len) {
     const tag = r.exact32();
@@ -2769,6 +2829,7 @@ function readStorage(r: StrictReader, outer: number): Message {
       case 34: case 32: r.uint32s(tag, m.holders); break;
       case 40: if (m.directShards === undefined) direct += 1; m.directShards = r.bool(); break;
       case 48: m.dropTimeIsChosen = r.bool(); break;
+      case 56: m.codesSmallFiles = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -2783,6 +2844,7 @@ function writeStorage(w: DirectWriter, m: Message): void {
   if (m.holders?.length > 0) { w.uint32(34).fork(); for (const value of m.holders) w.uint32(value); w.ldelim(); }
   if (m.directShards != null) w.uint32(40).bool(m.directShards);
   if (m.dropTimeIsChosen != null) w.uint32(48).bool(m.dropTimeIsChosen);
+  if (m.codesSmallFiles != null) w.uint32(56).bool(m.codesSmallFiles);
 }
 function readSetStorageRequest(r: StrictReader, outer: number): Message {
   const m: Message = { k: 0, m: 0, dryRun: false, acceptRisk: false, ticket: "" };
@@ -6446,6 +6508,9 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   ReadRules: { read: readReadRules, write: writeReadRules },
   BucketRules: { read: readBucketRules, write: writeBucketRules },
   Fetch: { read: readFetch, write: writeFetch },
+  CheckPieces: { read: readCheckPieces, write: writeCheckPieces },
+  WantedPiece: { read: readWantedPiece, write: writeWantedPiece },
+  CheckedPieces: { read: readCheckedPieces, write: writeCheckedPieces },
   Precondition: { read: readPrecondition, write: writePrecondition },
   Mutate: { read: readMutate, write: writeMutate },
   SetLeftOut: { read: readSetLeftOut, write: writeSetLeftOut },

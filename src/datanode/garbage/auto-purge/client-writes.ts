@@ -1,12 +1,13 @@
 /** Counts what clients write to this disk. With `--keep-free`, their writes push out as much old data as they add (P60). */
+
 import { isOperatingFailure } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { isInternalName } from "../../../core/base/register-name.ts";
 import { isInline } from "../../../core/register/head.ts";
-import { historyBytes } from "../../../core/register/history-room.ts";
 import { versionsOf } from "../../../core/register/holdings.ts";
 import { readableHead } from "../../../core/wire/codec.ts";
 import type { Accept, Version } from "../../../core/wire/generated/messages.ts";
+import { rowBytes } from "./row-bytes.ts";
 import type { AutoPurgeParts } from "./shortage.ts";
 import { WriteCredit } from "./write-credit.ts";
 
@@ -42,7 +43,7 @@ export class ClientWrites {
       // A restore stores old content again. It must not push out the files that are to be restored next.
       const isRestored = [...accepted.history.slice(at), ...stored].some(({ checksum }) => checksum === version.checksum);
       if (isRestored || version.tombstone) continue;
-      if (isInline(version) && version.writtenAtMs > sinceMs) this.note(version.sizeBytes + historyBytes(version));
+      if (isInline(version) && version.writtenAtMs > sinceMs) this.note(rowBytes(this.#parts.maps.map, version));
     }
   }
 

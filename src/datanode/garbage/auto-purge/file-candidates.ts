@@ -23,6 +23,7 @@ import { anyHead } from "../../coordinator/settler.ts";
 import { downloadGraceMs } from "../chunks/chunk-release.ts";
 import { purgeableVersions } from "./exemptions.ts";
 import type { ReclaimParts } from "./reclaim-service.ts";
+import { rowBytes } from "./row-bytes.ts";
 import { UndeliveredChanges, type UndeliveredChangesParts } from "./undelivered.ts";
 
 /** How many chunks with more than two owners a scan remembers, so that it does not read all their heads for each of them. */
@@ -95,8 +96,7 @@ export class FileCandidates {
     const candidates: Candidate[] = [];
     for (const version of head.history.filter(isInline)) {
       const target = await this.#target(path, head, version);
-      if (target !== undefined)
-        candidates.push({ ...candidateOf([target], undefined), sizeBytes: version.sizeBytes + historyBytes(version) });
+      if (target !== undefined) candidates.push({ ...candidateOf([target], undefined), sizeBytes: rowBytes(maps.map, version) });
     }
     return { candidates, chunkCount: 0 };
   }

@@ -14,13 +14,13 @@ import { isKept } from "../../../core/cluster/retention/versioning.ts";
 import type { ChunkFiles } from "../../../core/datanode-ports.ts";
 import { CONTROL_CALL_MS, FREE_BYTES_MIN, SCAN_PAGE_MAX } from "../../../core/limits.ts";
 import { isInline } from "../../../core/register/head.ts";
-import { historyBytes } from "../../../core/register/history-room.ts";
 import { readableHead } from "../../../core/wire/codec.ts";
 import type { Head, Replaced, ReplacedPage } from "../../../core/wire/generated/messages.ts";
 import { Backlog } from "../../../core/workers/backlog.ts";
 import type { Worker } from "../../../core/workers/worker.ts";
 import type { ChunkCollectorParts } from "../chunks/chunk-collector.ts";
 import { type OldSizes, trashOwnerOf } from "./bucket-order.ts";
+import { rowBytes } from "./row-bytes.ts";
 
 /** Where the bytes of a version are. Each kind has a list of its own. */
 export type VersionKind = "chunked" | "inline";
@@ -231,7 +231,7 @@ export class TrashIndex {
     for (const [at, version] of head.history.entries()) {
       if (version.tombstone || isKept(versioned, version.writtenAtMs)) continue;
       entries[isInline(version) ? "inline" : "chunked"].push((head.history[at - 1] ?? head.current).writtenAtMs);
-      if (isInline(version)) entries.inlineBytes += version.sizeBytes + historyBytes(version);
+      if (isInline(version)) entries.inlineBytes += rowBytes(this.#parts.maps.map, version);
       else if (!isKept(periods, version.writtenAtMs)) entries.chunkedBytes += version.sizeBytes;
     }
     return entries;

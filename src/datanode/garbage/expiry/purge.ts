@@ -14,6 +14,7 @@ import { sleep } from "../../../core/base/concurrency/sleep.ts";
 import { assert, codeOf, isOperatingFailure, messageOf } from "../../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../../core/base/ids.ts";
 import { fileOf, isAtOrBelow, isInternalName, isMarker, isUpload, uploadOfPart } from "../../../core/base/register-name.ts";
+import { inlineBytesPerReplica } from "../../../core/cluster/capacity/thin-rows.ts";
 import { replicasOf } from "../../../core/cluster/map/map.ts";
 import { isLocked } from "../../../core/cluster/retention/locks.ts";
 import { orphanAgeMs } from "../../../core/cluster/retention/retention.ts";
@@ -223,7 +224,8 @@ export class Purge {
     const upload = await coordinator.settledHead(uploadOfPart(part), "settle");
     if (isLive(upload)) {
       if (!(dryRun && aborts(this.#scope, upload)))
-        this.counts.unfinishedBytes += inlineBytes * replicasOf(maps.configurationOf(part)).length;
+        this.counts.unfinishedBytes +=
+          inlineBytesPerReplica(maps.map, inlineBytes) * replicasOf(maps.configurationOf(part)).length;
     } else if (!dryRun) await coordinator.remove(part, OPERATION_BUDGET_MS, head.current);
   }
 

@@ -8,11 +8,12 @@ import { type ChunkId, nodeName, type Path } from "../../../core/base/ids.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../../core/cluster/map/map.ts";
 import { joiningIn, movesOf, redirectsOf } from "../../../core/cluster/map/rebalance-plan.ts";
 import { deadOf } from "../../../core/cluster/map/standing.ts";
+import { piecesNeeded } from "../../../core/erasure/row-shard.ts";
 import { formatBallot, sameBallot } from "../../../core/register/ballot.ts";
 import { isLive } from "../../../core/register/head.ts";
 import { holdingsOf, roleForRegister, roleIn } from "../../../core/register/holdings.ts";
 import { readableHead } from "../../../core/wire/codec.ts";
-import type { Head, ListEntry } from "../../../core/wire/generated/messages.ts";
+import type { Head, ListEntry, Version } from "../../../core/wire/generated/messages.ts";
 import type { Disk } from "../disk.ts";
 import type { DiskView } from "./disk-view.ts";
 import { validateStripe } from "./stored-stripes.ts";
@@ -96,9 +97,9 @@ export function notWhole(view: DiskView, paths: readonly Path[]): string | undef
       const disk = view.diskOfNode(number);
       if (disk === undefined) continue;
       const { register, contents, chunks } = holdingsOf(map, number, path, head);
-      for (const { version, operation, checksum } of register === "serving" ? contents : []) {
-        const problem = validateCopy(disk.store.content(path, operation.random), checksum);
-        if (problem !== undefined) return `the content of ${path}@${version} is ${problem} at ${nodeName(number)}`;
+      for (const version of register === "serving" ? contents : []) {
+        const problem = validatePiece(disk.store.content(path, version.operation.random), version);
+        if (problem !== undefined) return `the content of ${path}@${version.version} is ${problem} at ${nodeName(number)}`;
       }
       for (const { chunk, checksum, role } of chunks) {
         if (role !== "serving") continue;
@@ -115,6 +116,11 @@ function validateChunk(view: DiskView, { files, store }: Disk, chunk: ChunkId, c
   const recorded = store.stripeOf(chunk);
   if (recorded?.hasCopy === false) return validateStripe(view, chunk, recorded.stripe, checksum);
   return validateCopy(files.peek(chunk), checksum);
+}
+
+function validatePiece(bytes: Uint8Array | undefined, version: Version): string | undefined {
+  if (bytes === undefined) return "missing";
+  return piecesNeeded(bytes, version) === undefined ? "damaged" : undefined;
 }
 
 function validateCopy(bytes: Uint8Array | undefined, checksum: string): string | undefined {

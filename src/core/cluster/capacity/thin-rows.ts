@@ -1,0 +1,60 @@
+/** Reads from a map which inline content the replicas reduce to one shard each, and with which code (P75). Pure. */
+
+import type { NodeNumber, Path } from "../../base/ids.ts";
+import { fileOf, isUpload } from "../../base/register-name.ts";
+import type { ClusterMap, Configuration, Policy } from "../../wire/generated/messages.ts";
+import { ADAPTIVE } from "../quorum/quorum-spec.ts";
+
+type Layout = Pick<ClusterMap, "storage" | "policy">;
+
+/** A shard has a header, so it would not be shorter than tiny content. */
+const THIN_BYTES_MIN = 32;
+/** Content below the inline limit divided by this stays whole. That is 8 KiB: smaller rows share their pages anyway. */
+const INLINE_LIMIT_SHARE = 8;
+
+/**
+ * How many pieces give the content in a set of `n` replicas. 1 means whole copies.
+ *
+ * Thin rows survive the loss of W-1 replicas, as every acknowledged write does, so they are used only if the code of chunks
+ * promises no more. k is at most W, so that the replicas which a migration has verified (P65), or which had a write before a
+ * snapshot (P39), are enough. Apart from 1, k must depend only on the set: replicas with different maps of one configuration
+ * would otherwise make shards that do not fit together. An adaptive quorum would convert all rows with each of its changes.
+ */
+function piecesWith({ storage, policy }: Layout, n: number, w: number): number {
+  if (!storage?.codesSmallFiles || storage.m >= w || policy.name === ADAPTIVE) return 1;
+  return Math.min(n - w + 1, w);
+}
+
+/** The k of thin rows once the quorum of the policy is in force, or 1 if small files stay whole copies. */
+export function thinPiecesOf(map: Layout): number {
+  return piecesWith(map, map.policy.n, map.policy.w);
+}
+
+/** The k that the rows of a partition should have, or 1. While its replicas change, that is the k of the new set. */
+export function thinPiecesIn(map: Layout, { sets }: Configuration): number {
+  const set = sets.at(-1);
+  return set === undefined ? 1 : piecesWith(map, set.nodes.length, set.w);
+}
+
+export function thinBytesMin({ inlineLimitBytes }: Policy): number {
+  return Math.max(THIN_BYTES_MIN, inlineLimitBytes / INLINE_LIMIT_SHARE);
+}
+
+/**
+ * Whether a register holds the content of a user's file: the file itself, an archived version, or a part that `isBytesOfPart`.
+ * DataNodes read settings, users and the records of uploads from their own disk, so these stay whole.
+ */
+export function holdsUserContent(register: Path, isBytesOfPart: boolean): boolean {
+  return isUpload(register) ? isBytesOfPart : fileOf(register).startsWith("/");
+}
+
+/** The place of a replica's shards, of `places`. Undefined if another replica of the set has the same, so that both keep all. */
+export function thinPlaceOf(node: NodeNumber, replicas: readonly NodeNumber[], places: number): number | undefined {
+  const placeOf = (number: NodeNumber): number => (number - 1) % places;
+  return replicas.some((other) => other !== node && placeOf(other) === placeOf(node)) ? undefined : placeOf(node);
+}
+
+/** The space that inline content of this size ends up taking on each of its replicas. */
+export function inlineBytesPerReplica(map: Layout, sizeBytes: number): number {
+  return sizeBytes < thinBytesMin(map.policy) ? sizeBytes : Math.ceil(sizeBytes / thinPiecesOf(map));
+}
