@@ -70,7 +70,15 @@ export class StoredObjects {
 
   /** Waits until the machine can read every file, and then reads all acknowledged objects through it. */
   async compare(machine: TestMachine): Promise<void> {
-    await until(async () => (await statusOf(`${machine.s3}/minio/health/cluster/read`)) === 200, `${machine.name} can read`);
+    // The check also fails without a SuperNode, which only listings need.
+    const canRead = async (): Promise<boolean> => {
+      const check = fetch(`${machine.s3}/minio/health/cluster/read`, {
+        keepalive: false,
+        signal: AbortSignal.timeout(REQUEST_MS),
+      });
+      return /^(ok|no SuperNode answers)/.test(await check.then((response) => response.text()).catch(() => ""));
+    };
+    await until(canRead, `${machine.name} can read`);
     expect(this.#sizes.size).toBeGreaterThan(0);
     for (const [number, sizeBytes] of [...this.#sizes]) {
       const response = await fetch(presign(machine, `object-${number}`), { keepalive: false });
