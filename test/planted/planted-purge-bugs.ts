@@ -100,6 +100,7 @@ export const PURGE_GUARD_BUGS: readonly UnitTestBug[] = [
     ["a purge of a directory takes everything", 'prefix === "/" ?', "true ?", "only counts"],
   ]),
   ...disabledGuards("src/datanode/garbage/expiry/purge-service.ts", "test/datanode/garbage/purge-guards.test.ts", [
+    ["P81: a purge forgets its counts with its last answer", "if (answered) return answered;", "", "arrives twice"],
     [
       "a request continues a purge with another scope",
       "[id, prefix, beforeMs, trash, versions, uploads, versioned, dryRun]",

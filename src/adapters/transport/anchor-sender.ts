@@ -2,6 +2,7 @@
 
 import { open } from "node:fs/promises";
 import { flushFile } from "../runtime/flush.ts";
+import { postAgainIfLost } from "./http-requests.ts";
 
 const SEND_MS = 10_000;
 
@@ -14,7 +15,7 @@ async function post(url: string, body: string): Promise<void> {
   const headers = { "content-type": "application/x-ndjson" };
   // Do not follow redirects: the request would become a GET without the line, and a login page would answer it with 200.
   const signal = AbortSignal.timeout(SEND_MS);
-  const { ok, status } = await fetch(url, { method: "POST", headers, body, redirect: "manual", signal });
+  const { ok, status } = await postAgainIfLost(() => fetch(url, { method: "POST", headers, body, redirect: "manual", signal }));
   if (!ok) throw new Error(`the answer was ${status}`);
 }
 

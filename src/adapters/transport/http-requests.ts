@@ -99,6 +99,18 @@ export async function fetchFrom(url: string, asked: FetchRequest, tls?: TlsOptio
   return await fetchOnNode(url, asked, tls);
 }
 
+/**
+ * Sends a POST, and once more if its connection is lost (P81). A server may close an idle connection just as it is used again, and
+ * fetch then repeats only the other methods. The receiver must tolerate a duplicate.
+ */
+export async function postAgainIfLost(send: () => Promise<Response>): Promise<Response> {
+  return await send().catch((error: unknown) => {
+    if (httpFailure(error).code !== "ECONNRESET") throw error;
+    // The first error says that the request may have arrived.
+    return send().catch(() => Promise.reject(error));
+  });
+}
+
 /** With these errors there was no connection, so nothing was sent. */
 const NOT_SENT: ReadonlySet<string> = new Set([
   "ECONNREFUSED",

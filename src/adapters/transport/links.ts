@@ -14,7 +14,7 @@ import { LOGIN_ADVICE } from "../../core/access/table.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import type { Credentials } from "../../core/ports.ts";
 import type { FetchRequest } from "./fetch-options.ts";
-import { fetchFrom, httpFailure } from "./http-requests.ts";
+import { fetchFrom, postAgainIfLost } from "./http-requests.ts";
 import { requireOwnListener } from "./owner/owner.ts";
 import { findToken, tokenHeaders } from "./owner/tokens.ts";
 import { findHttpPort } from "./server-hints.ts";
@@ -73,17 +73,10 @@ export function secureLink(http: string, certified: string, credentials: Credent
   return { http, origin: `https://${http}`, headers: { authorization: credentials.proofFor(certified) }, server, tls };
 }
 
-/**
- * Sends a request to the server of the link. Rejects like fetch. A server may close an idle connection just as it is used again.
- * fetch then repeats every request but a POST, which is repeated here: the protocol tolerates duplicates (P46).
- */
+/** Sends a request to the server of the link. Rejects like fetch. The request may arrive twice (P81). */
 export async function ask({ origin, headers, tls }: Link, target: string, asked: FetchRequest): Promise<Response> {
   const send = () => fetchFrom(`${origin}${target}`, { ...asked, headers: { ...headers, ...asked.headers } }, tls);
-  return await send().catch((error: unknown) => {
-    if (asked.method !== "POST" || httpFailure(error).code !== "ECONNRESET") throw error;
-    // The first error says that the request may have arrived.
-    return send().catch(() => Promise.reject(error));
-  });
+  return await (asked.method === "POST" ? postAgainIfLost(send) : send());
 }
 
 export function loginNeeded(address: string): QdfsError {

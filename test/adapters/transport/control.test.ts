@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { createServer } from "node:net";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
+import { senderTo } from "../../../src/adapters/transport/anchor-sender.ts";
 import { HttpControlDialer } from "../../../src/adapters/transport/http/control.ts";
 import { ask } from "../../../src/adapters/transport/links.ts";
 import { MemoryControlDialer } from "../../../src/adapters/transport/memory/control.ts";
@@ -60,7 +61,10 @@ test.concurrent("a host that accepts the connection and stays silent is given up
   mute.close();
 });
 
-test("a POST survives a kept connection that the server closes at that moment, and is repeated only once", async () => {
+test.each([
+  ["a call", (origin: string) => ask({ origin }, "/", { method: "POST" })],
+  ["an audit anchor", (origin: string) => senderTo(origin)("")],
+])("the POST of %s survives a kept connection that the server closes, and is repeated only once", async (_, send) => {
   let [requests, answersAny] = [0, true];
   using server = Bun.listen({
     hostname: "127.0.0.1",
@@ -74,8 +78,10 @@ test("a POST survives a kept connection that the server closes at that moment, a
       },
     },
   });
-  const post = () => ask({ origin: `http://127.0.0.1:${server.port}` }, "/", { method: "POST" });
-  expect([(await post()).status, (await post()).status, requests]).toEqual([200, 200, 3]);
+  const post = () => send(`http://127.0.0.1:${server.port}`);
+  await post();
+  await post();
+  expect(requests).toBe(3);
   answersAny = false;
   await expect(post()).rejects.toMatchObject({ code: "ECONNRESET" });
   expect(requests).toBe(5);

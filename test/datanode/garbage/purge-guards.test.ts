@@ -13,6 +13,7 @@ import { Coordinator } from "../../../src/datanode/coordinator/coordinator.ts";
 import { RecentPuts } from "../../../src/datanode/garbage/chunks/recent-puts.ts";
 import { NoTrashCollector } from "../../../src/datanode/garbage/expiry/no-trash-collector.ts";
 import { Purge } from "../../../src/datanode/garbage/expiry/purge.ts";
+import { PurgeService } from "../../../src/datanode/garbage/expiry/purge-service.ts";
 import { TombstoneCollector } from "../../../src/datanode/garbage/expiry/tombstone-collector.ts";
 import { ROUND_INTERVAL_MS_MAX } from "../../../src/datanode/garbage/scheduling.ts";
 import { codeFrom } from "../../support/refusal.ts";
@@ -215,6 +216,17 @@ test("a request with the same ID does not continue a purge that has another scop
   for (const other of [{ dryRun: true }, { prefix: "/other" }, { beforeMs: 1 }, { trash: false }])
     await until(node.purge({ ...REQUEST, ...other, step: PurgeStep.HEADS }));
   expect(await versions("/f")).toEqual([[2, 1]]);
+});
+
+test("a purge counts all its files although each of its requests arrives twice", async () => {
+  const { client, until, putAndDelete } = await collectingCluster();
+  for (const name of ["/a", "/b", "/c"]) await until(putAndDelete(name));
+  const { answer } = PurgeService.prototype;
+  using _ = spyOn(PurgeService.prototype, "answer").mockImplementation(async function (request) {
+    await answer.call(this, request);
+    return await answer.call(this, request);
+  });
+  expect(await until(client.purge("/", ALL))).toMatchObject({ trashFiles: 3, trashBytes: 3 * SMALL.length });
 });
 
 test("emptying the trash of a directory takes the old names of its deleted files, and nothing else outside it", async () => {

@@ -17,6 +17,7 @@ const ANSWER_MS = 1_000;
 /** A purge ends when its client has not asked for this long. */
 const ABANDONED_MS = 10_000;
 const PURGES_MAX = 16;
+const LAST_REPLIES_MAX = 64;
 
 export interface PurgeServiceParts extends PurgeParts {
   readonly workers: Workers;
@@ -49,6 +50,8 @@ interface Job {
 export class PurgeService {
   readonly #parts: PurgeServiceParts;
   readonly #jobs = new Map<string, Job>();
+  /** The last answers of the purges that have ended, oldest first. Their request may arrive again (P81). */
+  readonly #lastReplies = new Map<string, PurgeReply>();
   readonly #worker: Worker;
 
   constructor(parts: PurgeServiceParts) {
@@ -65,6 +68,8 @@ export class PurgeService {
     const { runtime } = this.#parts;
     this.#requireRunning();
     for (const [id, job] of this.#jobs) if (this.#hasEnded(job) && job.running === undefined) this.#jobs.delete(id);
+    const answered = request.step === PurgeStep.WIPE && !this.#jobs.has(keyOf(request)) && this.#lastReplies.get(keyOf(request));
+    if (answered) return answered;
     const job = this.#jobs.get(keyOf(request)) ?? this.#begin(request);
     job.askedAtMs = runtime.clock.monotonicMs();
     if (job.running === undefined && job.step !== request.step) this.#start(job, request);
@@ -73,14 +78,32 @@ export class PurgeService {
     if (job.failure !== undefined) throw job.failure;
     const { counts, skipped, hasMoreSkipped, causes, mayHaveOldNames } = job.purge;
     const done = job.running === undefined && job.step === request.step && !job.isAbandoned;
-    if (done && request.step === PurgeStep.WIPE) this.#jobs.delete(keyOf(request));
     const freedBytes = request.dryRun ? 0 : this.#collectedBytes - job.collectedBytes + job.strayBytes;
-    return { ...counts, freedBytes, done, skipped: [...skipped], hasMoreSkipped, causes, mayHaveOldNames, unwiped: job.unwiped };
+    const reply = {
+      ...counts,
+      freedBytes,
+      done,
+      skipped: [...skipped],
+      hasMoreSkipped,
+      causes,
+      mayHaveOldNames,
+      unwiped: job.unwiped,
+    };
+    if (done && request.step === PurgeStep.WIPE) this.#end(keyOf(request), reply);
+    return reply;
+  }
+
+  #end(key: string, reply: PurgeReply): void {
+    this.#jobs.delete(key);
+    this.#lastReplies.set(key, reply);
+    for (const old of [...this.#lastReplies.keys()].slice(0, -LAST_REPLIES_MAX)) this.#lastReplies.delete(old);
   }
 
   /** Whether a step of this purge that deletes something has begun here. */
   isPastBegin(request: PurgeRequest): boolean {
-    return (this.#jobs.get(keyOf(request))?.step ?? PurgeStep.BEGIN) !== PurgeStep.BEGIN;
+    const job = this.#jobs.get(keyOf(request));
+    if (job === undefined) return request.step === PurgeStep.WIPE && this.#lastReplies.has(keyOf(request));
+    return (job.step ?? PurgeStep.BEGIN) !== PurgeStep.BEGIN;
   }
 
   get #collectedBytes(): number {
