@@ -13,7 +13,7 @@ export const PROTECTION_BUGS: readonly UnitTestBug[] = [
     ["a new mirror keeps only the encryption of MinIO", 'needsEncryption: "always"', "needsEncryption: true", "a new mirror"],
   ]),
   ...disabledGuards("src/cli/locations/bucket-copy.ts", PUBLIC_TARGET, [
-    ["a pattern publishes a bucket", "!ANY_NAME.test(below)", 'below !== "*"', "a pattern"],
+    ["a pattern publishes a bucket", "!ANY_NAME.test(below)", 'below !== "*"', "wildcards stand"],
     ["a sync drops the encryption", "canEncrypt(source.client.map)", "false", "a sync from"],
   ]),
   ...disabledGuards("src/cli/config/unknown-variables.ts", "test/cli/dropped-settings.test.ts", [

@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
-import { checkBucketCopy, checkSync } from "../../../../src/cli/locations/bucket-copy.ts";
+import { bucketsMeantBy, checkBucketCopy, checkSync } from "../../../../src/cli/locations/bucket-copy.ts";
 import { Buckets } from "../../../../src/frontends/buckets/buckets.ts";
 import { parsePolicy } from "../../../../src/frontends/iam/policy/parse.ts";
 import { exposureOf, openedByCopy } from "../../../../src/frontends/iam/reach/wider-copy.ts";
@@ -111,6 +111,11 @@ test("a sync from an encrypted cluster into an unencrypted one needs consent", a
     checkSync(tree(from), tree(to), { acceptsWiderAccess: false, acceptsUnencrypted });
   await expect(sync(true, false)).rejects.toMatchObject({ code: "NOT_ALLOWED" });
   await Promise.all([sync(true, false, true), sync(true, true), sync(false, false), sync(false, true)]);
+});
+
+test("wildcards stand for the buckets that they have matched, unless they pick files by name", () => {
+  const meant = (pattern: string) => bucketsMeantBy(pattern, ["/one/a.jpg", "/two/d/b.jpg"]);
+  expect(["/one/**", "/*/**/*.*", "/one/*.jpg", "/two/d/*"].map(meant)).toEqual([["/one"], ["/one", "/two"], [], []]);
 });
 
 test("a pattern for all of a bucket counts as the bucket", async () => {
