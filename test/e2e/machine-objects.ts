@@ -98,8 +98,8 @@ export class StoredObjects {
   }
 }
 
-/** Waits until the cluster is healthy with this many DataNodes and three copies, and nothing moves any more. */
-export async function untilSettled(machine: TestMachine, dataNodes: number, superNodes = 3) {
+/** Waits until the cluster is healthy with this many DataNodes, SuperNodes and copies, and nothing moves any more. */
+export async function untilSettled(machine: TestMachine, dataNodes: number, superNodes = 3, copies = 3) {
   let last = "";
   const look = async () => {
     const { exit, stdout, stderr } = await machine.run(["status", "--json"]);
@@ -107,7 +107,7 @@ export async function untilSettled(machine: TestMachine, dataNodes: number, supe
     const status = exit === 0 ? JSON.parse(stdout.toString()) : undefined;
     const voters = status?.supernodes?.filter(({ votes, state }) => votes && state === "up").length || 1;
     const isWhole = status?.state === "ok" && status.nodes.length === dataNodes && voters === superNodes;
-    return isWhole && status.quorum.n === 3 && status.rebalance === null && status;
+    return isWhole && status.quorum.n === copies && status.rebalance === null && status;
   };
   return await until(look, "", 240_000).catch(() => {
     throw new Error(`the cluster has not settled: ${last}`);

@@ -106,7 +106,7 @@ test.if(WITH_MACHINES)("four machines with one disk each survive the loss of two
   const objects = new StoredObjects();
   await objects.putSome(third);
   await addUser(third);
-  await untilSettled(third, 4);
+  await untilSettled(third, 4, 3, 4);
   const load = await startLoad(third);
   await Promise.all([first.crash(), second.crash()]);
   await load.ended;
@@ -118,7 +118,7 @@ test.if(WITH_MACHINES)("four machines with one disk each survive the loss of two
     machine.start(args);
   }
   await third.ok(["replace", first.name, second.name]);
-  expect((await untilSettled(third, 4)).quorum).toMatchObject({ n: 4, w: 3, r: 2 });
+  expect((await untilSettled(third, 4, 3, 4)).quorum).toMatchObject({ n: 4, w: 3, r: 2 });
   await objects.putSome(first);
   await objects.compare(second);
   await expectAllRead(first, load.acknowledged);
