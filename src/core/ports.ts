@@ -356,6 +356,8 @@ export interface Receipt {
   readonly checksum: string;
   /** The configuration number of the chunk's partition when the chunk was durable. Absent for shards. */
   readonly configuration?: number | undefined;
+  /** For a writer's new shard: the holder's sealed statement, which the writer passes to the replicas (P79). */
+  readonly voucher?: string | undefined;
 }
 
 /** The file of a chunk or shard, which is in this machine's page cache. */
@@ -557,7 +559,7 @@ export interface BulkHandler {
    * pieces is valid only until the next one is requested. A shard has an `owner` only if it comes from a writer.
    * @throws QdfsError CORRUPT (the bytes do not match `checksum`), STORAGE_FULL, BAD_REQUEST
    */
-  putChunk(chunk: ChunkId, owner: Path, body: ChunkBody, checksum: string): Promise<Receipt>;
+  putChunk(chunk: ChunkId, owner: Path, body: ChunkBody, checksum: string, caller?: Caller): Promise<Receipt>;
   /** Undefined: this node does not have the chunk. @throws QdfsError CORRUPT if the copy is known to be damaged. */
   openChunk(chunk: ChunkId): Promise<OpenedChunk | undefined>;
   /** A reader found the copy damaged. */

@@ -137,7 +137,7 @@ export class StartupGate implements SessionHandler, LamportCounter, DiskWitness 
   }
 
   readonly bulk: BulkHandler = {
-    putChunk: async (chunk, owner, body, checksum) => await this.served().bulk.putChunk(chunk, owner, body, checksum),
+    putChunk: async (...put) => await this.served().bulk.putChunk(...put),
     openChunk: async (chunk) => {
       const opened = await this.served().stripes.bulk.openChunk(chunk);
       if (opened === undefined || opened.blob instanceof Blob) return opened;

@@ -229,6 +229,15 @@ const STRIPES: ModelRuns = {
       "recorded as checked",
       "wrong parity refused",
     ),
+    soundStripe(
+      "vouchers stand in for vouches (P79)",
+      'startWriting("")',
+      "stepVouchers",
+      "voucher taken",
+      "recorded",
+      "collected",
+    ),
+    soundStripe("a stripe replaces another (P78)", 'startChecked("")', "stepRecoding", "recoded", "collected"),
     soundStripe("a writer forges a shard that moves", 'startMoving("")', "stepResting", "moved", "writer's stripe given up"),
     soundStripe("a writer forges a shard that is taken over", 'startChecked("")', "stepForging", "collected"),
   ],
@@ -268,7 +277,10 @@ const STRIPES: ModelRuns = {
     weakWriter("fingerprints-not-compared", "P58"),
     weakWriter("stripe-never-scrubbed", "P58"),
     weakWriter("checked-with-k-fingerprints", "P58"),
-    weakWriter("fingerprint-outlasts-its-shard", "P58", "stepReplacing"),
+    // P78, P79
+    weakWriter("recoded-with-k", "I7", "stepRecoding", "startChecked"),
+    weakWriter("voucher-outlasts-a-release", "I7", "stepVouchers"),
+    weakWriter("voucher-older-than-the-memory", "I7", "stepVouchers"),
   ],
 };
 

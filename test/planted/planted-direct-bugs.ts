@@ -14,7 +14,7 @@ export const DIRECT_BUGS: readonly PlantedBug[] = [
   {
     name: "writer-stripe-recorded-unvouched",
     wrong: "a replica believes the writer that the holders have their shards (P57)",
-    edits: [writers("await this.#requireRightParity(chunk, stripe);", "")],
+    edits: [writers("await this.#requireRightParity(chunk, stripe, vouchers);", "")],
     recipe,
     seed: 56_000_001,
   },
@@ -42,7 +42,7 @@ export const DIRECT_BUGS: readonly PlantedBug[] = [
   {
     name: "fingerprints-not-compared",
     wrong: "a replica records a stripe whose fingerprints show wrong parity (P68)",
-    edits: [writers("hasRightSizes && hasRightParity(fingerprints, stripe.k)", "hasRightSizes && fingerprints.length > 0")],
+    edits: [writers("hasRightParity(fingerprints, stripe.k)", "fingerprints.length > 0")],
     recipe,
     seed: 56_000_000,
   },
@@ -71,6 +71,7 @@ export const DIRECT_BUGS: readonly PlantedBug[] = [
 
 const test = "test/datanode/stripes/direct-shards.test.ts";
 const FINGERPRINTS_TEST = "test/datanode/stripes/checked-parity.test.ts";
+const VOUCHERS_TEST = "test/datanode/stripes/vouchers.test.ts";
 const NARROW_TEST = "test/datanode/stripes/narrow-stripes.test.ts";
 
 export const DIRECT_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
@@ -164,13 +165,20 @@ export const DIRECT_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
     ["a writer that has not vouched for its shards is trusted (P68)", "isVerified === true && ", "", "drops the marks"],
     ["a check waits for a replica that trusts the writer (P68)", "!other.stripe?.trusted && ", "", "others trust"],
   ]),
-  ...disabledGuards("src/datanode/stripes/shard-fingerprints.ts", FINGERPRINTS_TEST, [
+  ...disabledGuards("src/datanode/stripes/writer-stripes.ts", FINGERPRINTS_TEST, [
+    ["a replica takes a fingerprint under another key (P68)", "opened[place]?.key === key ?", "opened[place] ?", "another key"],
+  ]),
+  ...disabledGuards("src/datanode/stripes/vouchers.ts", VOUCHERS_TEST, [
     [
-      "a holder answers with a fingerprint under another key (P68)",
-      "known?.key === key ? known.vouched : undefined",
-      "known?.vouched",
-      "another key",
+      "a voucher outlasts the release of its shard (P79)",
+      "if (released.has(chunk))",
+      "if (released.size < 0)",
+      "has released is",
     ],
+    ["a voucher counts that is older than the replica's memory (P79)", ">= holder.collections", ">= 0", "nor is it"],
+  ]),
+  ...disabledGuards("src/datanode/stripes/voucher-seal.ts", VOUCHERS_TEST, [
+    ["a voucher counts for any shard (P79)", "      decipher.final();\n", "", "another shard"],
   ]),
   ...disabledGuards("src/datanode/stripes/stripe-steps.ts", FINGERPRINTS_TEST, [
     ["shards that no scrub has checked count as their chunk (P65, P68)", " && !awaitsScrub(stripe)) {", ") {", "count as intact"],
@@ -200,9 +208,15 @@ export const DIRECT_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/client/chunks/direct-put.ts", FINGERPRINTS_TEST, [
     [
       "a writer sends shards of a chunk that has changed in its memory (P68)",
-      "= shardsMatchChunk(encoded, bytes)",
-      "= bytes.length > 0",
+      "if (!shardsMatchChunk(encoded, bytes))",
+      "if (bytes.length === 0)",
       "flips in the chunk",
+    ],
+    [
+      "a trusted writer does not check its parity (P68)",
+      "hasRightFolds(encoded.shards, encoded.stripe.k)",
+      "bytes.length > 0",
+      "notices that",
     ],
   ]),
 ];

@@ -100,11 +100,7 @@ export const SHARD_BUGS: readonly UnitTestBug[] = [
       "if (false)",
     ],
     ["a writer's stripe is acknowledged while the chunk is being dropped", "if (attempt.isVoid)", "if (false)"],
-    [
-      "a writer's stripe is acknowledged although a shard is missing",
-      "if (answers === undefined) throw notRecorded(chunk, NOT_VOUCHED);",
-      "if (answers === undefined) return;",
-    ],
+    ["a writer's stripe is acknowledged although a shard is missing", "throw notRecorded(chunk, NOT_VOUCHED);", "return;"],
     [
       "a writer's stripe is acknowledged although it was not recorded",
       'throw notRecorded(chunk, "it was changed meanwhile");',

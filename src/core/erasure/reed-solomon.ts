@@ -10,7 +10,7 @@ import { canRunCodes, FREE_AT, kernel } from "./kernel.ts";
 type Row = readonly number[];
 
 /** The coefficients that compute the shard of this place from the k data shards. */
-function rowOf(k: number, place: number): Row {
+export function rowOf(k: number, place: number): Row {
   return Array.from({ length: k }, (_, j) => (place < k ? Number(j === place) : over(255 ^ j, (255 - (place - k)) ^ j)));
 }
 

@@ -104,16 +104,11 @@ export class Holders {
     return (await Promise.all(nodes.map((node, place) => this.vouch(node, [shardName(chunk, stripe, place)], verify)))).flat();
   }
 
-  /** Asks all holders of the stripe to vouch with their parity fingerprints (P68). Undefined unless all of them do. */
-  async parityFingerprints(chunk: ChunkId, stripe: Stripe, key: string): Promise<readonly VouchedParity[] | undefined> {
-    const ask = async (node: NodeNumber, place: number): Promise<readonly VouchedParity[]> => {
-      if (!this.exists(node)) return [];
-      const vouchParity = { shard: shardName(chunk, stripe, place), key };
-      const answer = await this.#parts.peers.call(node, 0, { vouchParity }, CONTROL_CALL_MS).catch(ignoreFailure);
-      return answer?.vouchedParity?.fingerprint ? [answer.vouchedParity] : [];
-    };
-    const answers = (await Promise.all(stripe.holders.map(ask))).flat();
-    return answers.length === stripe.holders.length ? answers : undefined;
+  /** Asks a holder to vouch for a writer's shard, and with a key for its parity fingerprint (P68). Undefined unless it does. */
+  async vouchParity(node: NodeNumber, shard: ShardName, key: string): Promise<VouchedParity | undefined> {
+    if (!this.exists(node)) return undefined;
+    const answer = await this.#parts.peers.call(node, 0, { vouchParity: { shard, key } }, CONTROL_CALL_MS).catch(ignoreFailure);
+    return answer?.vouchedParity?.sizeBytes ? answer.vouchedParity : undefined;
   }
 
   /**

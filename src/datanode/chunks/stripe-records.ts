@@ -39,9 +39,15 @@ export class StripeRecords {
   readonly #changes = new Map<ChunkId, number>();
   /** The partitions that this node is joining with a map that is not adopted yet. */
   #joining: ReadonlySet<number> = new Set();
+  #onRelease: (chunk: ChunkId) => void = () => undefined;
 
   constructor(parts: StripeRecordsParts) {
     this.#parts = parts;
+  }
+
+  /** `run` is called before a holder is told that a shard of the chunk is not needed. */
+  onRelease(run: (chunk: ChunkId) => void): void {
+    this.#onRelease = run;
   }
 
   /** Whether no stripe is recorded. */
@@ -161,6 +167,7 @@ export class StripeRecords {
         return [];
       });
       if (isDamaged(this.#parts.store, "chunks")) return { unneeded: [], unsure: true };
+      for (const index of unneeded) this.#onRelease(chunkOfShard(shards[index] ?? ""));
       return { unneeded, unsure };
     });
   }

@@ -1,6 +1,6 @@
 /**
  * The secret keys of parity fingerprints (P68). All holders of a stripe should use the same key, so they use that of the holder
- * with the lowest number. Each DataNode draws its own key when it first needs one, and keeps it only in memory.
+ * with the lowest number that is not down. Each DataNode draws its own key when it first needs one, and keeps it only in memory.
  *
  * No rule depends on the DataNodes agreeing: a replica names the key that it wants, and a holder that has used another one reads
  * its shard again. So a restart replaces a key at the cost of a few reads.
@@ -8,10 +8,11 @@
 import { ignoreFailure } from "../../core/base/errors.ts";
 import type { ChunkId, NodeNumber } from "../../core/base/ids.ts";
 import { shardHoldersOf } from "../../core/cluster/capacity/storage.ts";
-import { chunkPartitionOf } from "../../core/cluster/map/map.ts";
+import { chunkPartitionOf, nodeOf } from "../../core/cluster/map/map.ts";
 import { isParityKey, PARITY_KEY_DIGITS } from "../../core/erasure/parity-fingerprint.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
+import { NodeState } from "../../core/wire/generated/messages.ts";
 import { NO_HOLDER } from "../../core/wire/stripe.ts";
 import type { AdoptedMap } from "../membership/adopted-map.ts";
 import type { Peers } from "../membership/peers.ts";
@@ -48,7 +49,9 @@ export class ParityKeys {
   /** The key for the shards of this chunk. It is this node's own key if the other node does not answer. */
   keyFor(chunk: ChunkId): Promise<string> {
     const { maps, runtime } = this.#parts;
-    const holders = shardHoldersOf(maps.map, chunkPartitionOf(maps.map, chunk)).filter((node) => node !== NO_HOLDER);
+    const holders = shardHoldersOf(maps.map, chunkPartitionOf(maps.map, chunk)).filter(
+      (node) => node !== NO_HOLDER && nodeOf(maps.map, node).state !== NodeState.DOWN,
+    );
     const node = holders.length === 0 ? maps.self : Math.min(...holders);
     if (node === maps.self) return Promise.resolve(this.own);
     const atMs = runtime.clock.monotonicMs();

@@ -3,6 +3,7 @@
  * stripe: which shards it has, and who holds them. As a *holder*, it stores shards for replicas. Without a code, all of it is
  * idle.
  */
+import { isTrustedWriter } from "../../core/access/table.ts";
 import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { ignoreFailure, isOperatingFailure } from "../../core/base/errors.ts";
 import type { ChunkId, NodeNumber } from "../../core/base/ids.ts";
@@ -23,6 +24,7 @@ import { StripeAudit, type StripeAuditParts } from "./stripe-audit.ts";
 import { StripeKeeper, type StripeKeeperParts } from "./stripe-keeper.ts";
 import { StripeSteps, type StripeStepsParts } from "./stripe-steps.ts";
 import { UploadGate } from "./upload-gate.ts";
+import { Vouchers } from "./vouchers.ts";
 import { WriterStripes } from "./writer-stripes.ts";
 
 /** How long a report waits for the names of the files whose shards are damaged. */
@@ -40,7 +42,6 @@ export type StripesParts = Omit<
 export class Stripes {
   readonly #parts: StripesParts;
   readonly shards: ShardStore;
-  readonly parityKeys: ParityKeys;
   readonly steps: StripeSteps;
   readonly writers: WriterStripes;
   readonly audit: StripeAudit;
@@ -59,12 +60,11 @@ export class Stripes {
     const parityKeys = new ParityKeys(parts);
     const shards = new ShardStore({ ...parts, parityKeys });
     const digests = new ChunkDigests(parts);
-    this.writers = new WriterStripes({ ...parts, digests, parityKeys });
+    this.writers = new WriterStripes({ ...parts, digests, parityKeys, vouchers: new Vouchers(parts) });
     const stripeSteps = new StripeSteps({ ...parts, digests, writerStripes: this.writers });
     const hasTransfers = (): boolean => runtime.clock.monotonicMs() < this.#busyUntilMs;
     this.#parts = parts;
     this.shards = shards;
-    this.parityKeys = parityKeys;
     this.steps = stripeSteps;
     this.audit = new StripeAudit({ ...parts, stripeSteps });
     this.collector = new ShardCollector({ ...parts, shards });
@@ -72,12 +72,15 @@ export class Stripes {
     parts.repairSpace.watchPendingCopies(() => this.#keeper.survey);
     this.uploads = new UploadGate({ ...parts, keeper: this.#keeper });
     this.bulk = {
-      putChunk: (name, owner, body, checksum) => {
+      putChunk: (name, owner, body, checksum, caller) => {
         const isShard = isShardName(name);
         if (isShard && owner === "") return shards.put(name, body);
         return this.uploads.admit(
           name,
-          () => (isShard ? shards.put(name, body, true) : chunks.putChunk(name, owner, body, checksum)),
+          () =>
+            isShard
+              ? shards.put(name, body, caller && isTrustedWriter(caller) ? "trusted" : "limited")
+              : chunks.putChunk(name, owner, body, checksum),
           () => (isShard ? parts.store.shardBytes(name) !== undefined : chunks.held(name).length > 0),
         );
       },

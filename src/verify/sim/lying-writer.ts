@@ -12,7 +12,15 @@ import { encodeStripe } from "../../core/erasure/encode-stripe.ts";
 import { CONTROL_CALL_MS } from "../../core/limits.ts";
 import type { BulkClient, Random, SessionDialer } from "../../core/ports.ts";
 import type { ClusterMap, Stripe } from "../../core/wire/generated/messages.ts";
-import { checksumOfShard, digestOfTicket, NO_HOLDER, shardBytesOf, shardName, TICKET_DIGITS } from "../../core/wire/stripe.ts";
+import {
+  checksumOfShard,
+  digestOfTicket,
+  NO_HOLDER,
+  type ShardName,
+  shardBytesOf,
+  shardName,
+  TICKET_DIGITS,
+} from "../../core/wire/stripe.ts";
 
 export const LIES = [
   "wrong-parity",
@@ -53,6 +61,8 @@ export class LyingWriter {
   readonly #ports: LyingWriterPorts;
   readonly #map: ClusterMap;
   readonly #partition: number;
+  /** The latest voucher for each shard (P79). It passes these on, whatever has become of their shards. */
+  readonly vouchers = new Map<ShardName, string>();
 
   constructor(ports: LyingWriterPorts, map: ClusterMap, chunk: ChunkId = `${ports.random.hex(16)}-0`) {
     this.#ports = ports;
@@ -121,7 +131,9 @@ export class LyingWriter {
     const send = (bytes: Uint8Array, place: number): Promise<string> => {
       const [{ http }, shard] = [nodeOf(this.#map, stripe.holders[place] ?? NO_HOLDER), shardName(this.chunk, stripe, place)];
       return outcomeOf(
-        this.#ports.bulk.putChunk(http, shard, LIARS_FILE, bytes, checksumOfShard(shard), undefined, undefined, ticket),
+        this.#ports.bulk
+          .putChunk(http, shard, LIARS_FILE, bytes, checksumOfShard(shard), undefined, undefined, ticket)
+          .then(({ voucher }) => voucher && this.vouchers.set(shard, voucher)),
       );
     };
     return Promise.all(shards.map(send));
@@ -134,6 +146,7 @@ export class LyingWriter {
       path: LIARS_FILE,
       stripe,
       ticket,
+      vouchers: stripe.holders.map((_, place) => this.vouchers.get(shardName(this.chunk, stripe, place)) ?? ""),
     };
     return outcomeOf(session.call(configurationOf(this.#map, this.#partition).number, { record }, CONTROL_CALL_MS));
   }

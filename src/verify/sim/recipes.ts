@@ -594,6 +594,28 @@ export const RECIPES: readonly Recipe[] = [
   },
   {
     ...CODED,
+    name: "narrow-stripes",
+    summary: "clients write shards directly while DataNodes are down for long, and the erasure code changes",
+    weights: {
+      crash: 5,
+      isolate: 2,
+      freeze: 1,
+      ambush: 2,
+      "shard-loss": 1,
+      storage: 1,
+      "lying-writer": 1,
+      dead: 0.5,
+      drain: 0.5,
+    },
+    lastsMs: [600, 1_500, 4_000],
+    codes: [TWO_TWO, FOUR_TWO, { k: 3, m: 2 }],
+    quorum: { n: 4, w: 3, r: 2 },
+    operations: 16,
+    garbage: true,
+    directShards: true,
+  },
+  {
+    ...CODED,
     name: "direct-shards",
     summary: "clients write shards directly and one of them lies, with crashes, cuts, lost shards and changes of the members",
     weights: {

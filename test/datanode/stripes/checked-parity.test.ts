@@ -6,6 +6,7 @@ import type { Client } from "../../../src/client/client.ts";
 import * as access from "../../../src/core/access/table.ts";
 import { checksumOf, sha256, warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
+import * as folds from "../../../src/core/erasure/parity-folds.ts";
 import * as reedSolomon from "../../../src/core/erasure/reed-solomon.ts";
 import { awaitsScrub, isShardName } from "../../../src/core/wire/stripe.ts";
 import { LIARS_FILE, LyingWriter } from "../../../src/verify/sim/lying-writer.ts";
@@ -88,9 +89,19 @@ test("the short last chunk of a file or part is written as shards, too", async (
   expect([copies(), names().length]).toEqual([0, 2 * 4]);
 });
 
-test("a writer whose parity has a wrong bit is refused, and sends copies", async () => {
+test("a trusted writer whose encoder always gets a bit wrong notices that, and sends copies", async () => {
+  distrust.mockRestore();
+  await start();
+  using _fault = flipParity(Infinity);
+  await put();
+  expect({ files: names().length, copies: copies() }).toEqual({ files: 3, copies: 3 });
+  expect(await read()).toEqual(BYTES);
+});
+
+test("a limited writer whose own check misses a wrong bit is refused, and sends copies", async () => {
   await start();
   using _fault = flipParity(1);
+  using _blind = spyOn(folds, "hasRightFolds").mockReturnValue(true);
   await put();
   expect([states(), copies()]).toEqual([[], 3]);
   expect(await read()).toEqual(BYTES);

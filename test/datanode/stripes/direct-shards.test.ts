@@ -8,6 +8,7 @@ import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
 import { withStorage } from "../../../src/core/cluster/capacity/storage-plan.ts";
 import { encodeStripe } from "../../../src/core/erasure/encode-stripe.ts";
+import * as fingerprints from "../../../src/core/erasure/parity-fingerprint.ts";
 import { LeaveStep } from "../../../src/core/wire/generated/messages.ts";
 import { isShardName, shardName } from "../../../src/core/wire/stripe.ts";
 import { Holders } from "../../../src/datanode/chunks/shard-holders.ts";
@@ -29,15 +30,11 @@ beforeAll(() => warmUpChecksums(8));
 afterEach(() => expect(cluster.fatal).toEqual([]));
 
 // Stores of earlier releases have stripes whose parity nobody has checked (P58). Here, every stripe is recorded like that.
-const { parityFingerprints } = Holders.prototype;
 const { write } = StripeRecords.prototype;
 let spies = [];
 beforeAll(() => {
   spies = [
-    spyOn(Holders.prototype, "parityFingerprints").mockImplementation(async function (...asked) {
-      const answers = await parityFingerprints.apply(this, asked);
-      return answers?.map((answer) => ({ ...answer, fingerprint: "0".repeat(answer.fingerprint.length) }));
-    }),
+    spyOn(fingerprints, "hasRightParity").mockReturnValue(true),
     spyOn(StripeRecords.prototype, "write").mockImplementation(function (attempt, writes) {
       const isOfWriter = writes.chunks !== undefined && writes.stripes?.[0]?.stripe.parityChecked;
       const unchecked = (row) => ({ ...row, stripe: withMarks(row.stripe, { unchecked: true }) });
@@ -250,7 +247,8 @@ test("a replica that is joining the partition records no stripe", async () => {
       store: { rowsOfChunk: () => [] },
       alarms: { requireRoom: () => {} },
       chunks: { expect: async () => {}, bad: new Set() },
-      holders: { parityFingerprints: async () => Array(3).fill(vouched) },
+      holders: { vouchParity: async () => vouched },
+      vouchers: { open: async () => [] },
       parityKeys: { keyFor: async () => "" },
       stripeRecords: { attempt: (_, work) => work({}), write: async () => true },
     });

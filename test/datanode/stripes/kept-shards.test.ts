@@ -284,7 +284,7 @@ describe("a writer's stripe", () => {
     const cluster = new Cluster();
     cluster.adopt(withStorage({ directShards: true }));
     for (const [place, node] of HOLDERS.entries())
-      await cluster.at(node).shards.put(SHARDS[place], once(SHARD_BYTES[place]), true);
+      await cluster.at(node).shards.put(SHARDS[place], once(SHARD_BYTES[place]), "limited");
     return { cluster, replica: cluster.at(1) };
   }
 

@@ -20,6 +20,7 @@ import { ShardCollector } from "../../../src/datanode/stripes/shard-collector.ts
 import { ShardStore } from "../../../src/datanode/stripes/shard-store.ts";
 import { StripeSteps } from "../../../src/datanode/stripes/stripe-steps.ts";
 import { stripeTiming } from "../../../src/datanode/stripes/stripe-timing.ts";
+import { Vouchers } from "../../../src/datanode/stripes/vouchers.ts";
 import { WriterStripes } from "../../../src/datanode/stripes/writer-stripes.ts";
 
 export const CHUNK = "0123456789abcdef-0";
@@ -110,7 +111,7 @@ export class Cluster {
       diskId: `disk-${self}`,
       buffers: new ChunkBuffers(runtime.clock),
       stripeTiming: stripeTiming(),
-      parityKeys: { keyFor: async () => "0123456789abcdef".repeat(2) },
+      parityKeys: { own: `${self}`.repeat(32), keyFor: async () => "0123456789abcdef".repeat(2) },
       workers: new Workers({ runtime, hasClients: () => false, onFatal: (error) => Promise.reject(error) }),
       peers: { call, doubtful: () => false, inOrder: (nodes) => nodes },
       alarms: { requireRoom: () => {}, raise: () => {}, clear: () => {} },
@@ -123,7 +124,7 @@ export class Cluster {
     const chunks = new ChunkStore({ ...base, holders, stripeRecords });
     const digests = new ChunkDigests({ ...base, holders });
     const parts = { ...base, digests, holders, stripeRecords, chunks, shards: new ShardStore(base) };
-    const writerStripes = new WriterStripes(parts);
+    const writerStripes = new WriterStripes({ ...parts, vouchers: new Vouchers(parts) });
     const steps = new StripeSteps({ ...parts, writerStripes });
     return {
       ...parts,

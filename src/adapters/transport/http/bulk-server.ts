@@ -85,7 +85,7 @@ async function put(chunk: ChunkId, request: Request, handler: BulkHandler, calle
   const ticket = request.headers.get(TICKET_HEADER) ?? undefined;
   const owner = isShardName(chunk) && ticket === undefined ? "" : ownerIn(request.headers.get(OWNER_HEADER) ?? "");
   checkStore(chunk, owner, ticket, caller);
-  const receipt = await handler.putChunk(chunk, owner, bodyOf(request, caller), checksum);
+  const receipt = await handler.putChunk(chunk, owner, bodyOf(request, caller), checksum, caller);
   traffic.receivedBytes += receipt.sizeBytes;
   if (owner !== "") handler.noteClientBytes?.(receipt.sizeBytes); // DataNodes send only shards, which have no owner
   return Response.json(receipt);

@@ -71,8 +71,15 @@ export function parseReceipt(text: string): Receipt | undefined {
     return undefined;
   }
   if (typeof parsed !== "object" || parsed === null) return undefined;
-  const { chunk, diskId, sizeBytes, checksum, configuration } = parsed as Partial<Record<keyof Receipt, unknown>>;
+  const { chunk, diskId, sizeBytes, checksum, configuration, voucher } = parsed as Partial<Record<keyof Receipt, unknown>>;
   if (typeof chunk !== "string" || typeof diskId !== "string" || typeof checksum !== "string") return undefined;
   if (typeof sizeBytes !== "number") return undefined;
-  return { chunk, diskId, sizeBytes, checksum, configuration: typeof configuration === "number" ? configuration : undefined };
+  return {
+    chunk,
+    diskId,
+    sizeBytes,
+    checksum,
+    configuration: typeof configuration === "number" ? configuration : undefined,
+    ...(typeof voucher === "string" && { voucher }),
+  };
 }

@@ -30,13 +30,14 @@ export class MemoryBulkClient implements BulkClient {
   putChunk(...[http, chunk, owner, bytes, checksum, , , ticket]: Parameters<BulkClient["putChunk"]>): Promise<Receipt> {
     const copy = new Uint8Array(bytes);
     return this.#ask(http, (handler) => {
+      const caller = this.#network.callerAt(this.#from);
       try {
-        checkStore(chunk, owner, ticket, this.#network.callerAt(this.#from));
+        checkStore(chunk, owner, ticket, caller);
       } catch (error) {
         return Promise.reject(error);
       }
       const staged = this.#stages ? { staged: { name: chunk, sizeBytes: copy.length, checksum } } : undefined;
-      return handler.putChunk(chunk, owner, Object.assign(once(copy), staged), checksum);
+      return handler.putChunk(chunk, owner, Object.assign(once(copy), staged), checksum, caller);
     });
   }
 

@@ -1595,7 +1595,7 @@ function writeKnownDigest(w: DirectWriter, m: Message): void {
   if (m.fingerprint != null) w.uint32(26).string(m.fingerprint);
 }
 function readRecordStripe(r: StrictReader, outer: number): Message {
-  const m: Message = { chunk: "", path: "", stripe: null, ticket: "", isVerified: false };
+  const m: Message = { chunk: "", path: "", stripe: null, ticket: "", isVerified: false, vouchers: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -1604,6 +1604,7 @@ function readRecordStripe(r: StrictReader, outer: number): Message {
       case 26: m.stripe = m.stripe == null && !r.merges ? readStripe(r, r.enter()) : r.merged(tag, m.stripe, readStripe); break;
       case 34: m.ticket = r.string(); break;
       case 48: m.isVerified = r.bool(); break;
+      case 58: m.vouchers.push(r.string()); break;
       default: r.skip(tag);
     }
   }
@@ -1617,6 +1618,7 @@ function writeRecordStripe(w: DirectWriter, m: Message): void {
   { w.uint32(26).fork(); writeStripe(w, m.stripe); w.ldelim(); }
   if (m.ticket != null) w.uint32(34).string(m.ticket);
   if (m.isVerified != null) w.uint32(48).bool(m.isVerified);
+  if (m.vouchers != null) for (const value of m.vouchers) w.uint32(58).string(value);
 }
 function readAskParityKey(r: StrictReader, outer: number): Message {
   const m: Message = {  };
@@ -1631,11 +1633,12 @@ function readAskParityKey(r: StrictReader, outer: number): Message {
 }
 function writeAskParityKey(_w: DirectWriter, _m: Message): void {}
 function readParityKey(r: StrictReader, outer: number): Message {
-  const m: Message = { key: "" };
+  const m: Message = { key: "", collections: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.key = r.string(); break;
+      case 16: m.collections = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -1644,6 +1647,7 @@ function readParityKey(r: StrictReader, outer: number): Message {
 }
 function writeParityKey(w: DirectWriter, m: Message): void {
   if (m.key != null) w.uint32(10).string(m.key);
+  if (m.collections != null) w.uint32(16).uint64(m.collections);
 }
 function readVouchParity(r: StrictReader, outer: number): Message {
   const m: Message = { shard: "", key: "" };

@@ -6,6 +6,9 @@
 /// parity, also under the name of right parity, because it can forge checksums. It cannot forge a ticket.
 ///
 /// If the writer asks for it, holders vouch with the fingerprints of their shards (P68). The model takes these to be exact.
+/// A holder's voucher can replace its vouch (P79). The writer keeps all vouchers, and may present any of them at any time.
+///
+/// A replica may replace a stripe by one of another code (P78). Here, that is a stripe of its own in place of a writer's.
 module stripes {
   type Node = int
   type Place = int
@@ -17,7 +20,7 @@ module stripes {
 
   /// `since` maps each replica of every set to the number of the configuration in which it joined (P15).
   type ClusterMap = { number: int, since: Node -> int, joining: Set[Node], wish: Holders }
-  type Step = Idle | Code | DropCopy | Move | TakeOver | Record | RecordChecked | Check | Confirm | ConfirmParity | Restore
+  type Step = Idle | Code | Recode | DropCopy | Move | TakeOver | Record | RecordChecked | Check | Confirm | ConfirmParity | Restore
   /// `hasCompared` is set once the other replicas have said how they store the chunk.
   /// `sawWrong` is set if a holder has vouched with the fingerprint of wrong bytes.
   type Attempt =
@@ -30,6 +33,11 @@ module stripes {
   /// A shard that its holder wants to delete. `waits` has the replicas that have not yet answered that they do not need it.
   type Doom = { shard: Shard, number: int, waits: Set[Node] }
 
+  /// `collections` is the number that its holder had begun before the shard arrived.
+  type Voucher = { shard: Shard, collections: int, isWrong: bool }
+  /// What a replica remembers: the collections that each holder had begun when it told its key, and whether it has released a shard.
+  type Memory = { since: Node -> int, hasReleased: bool }
+
   type State = {
     planted: str,
     maps: List[ClusterMap],
@@ -39,8 +47,9 @@ module stripes {
     shards: Set[Shard],
     // The stored shards whose bytes are wrong.
     wrong: Set[Shard],
-    // The shards whose holders remember the fingerprint of right bytes.
-    rightInMemory: Set[Shard],
+    vouchers: Set[Voucher],
+    collections: Node -> int,
+    memories: Node -> Memory,
     dooms: Set[Doom],
     happened: Set[str]
   }
@@ -62,6 +71,7 @@ module stripes {
     { step: Idle, asked: NONE, digest: OWN, vouched: Set(), hasCompared: false, sawWrong: false, isVoid: false }
   pure val EMPTY: Replica =
     { row: false, copy: false, stripe: NONE, digest: OWN, unchecked: false, awaitsScrub: false, wasVerified: false, attempt: IDLE }
+  pure val FORGOTTEN: Memory = { since: Map(), hasReleased: false }
   pure val COPY = { ...EMPTY, row: true, copy: true, wasVerified: true }
 
   val newest = s.maps[s.maps.length() - 1]
@@ -83,15 +93,9 @@ module stripes {
   /// A holder never overwrites a shard.
   pure def storing(t: State, shard: Shard, isWrong: bool): State =
     if (t.shards.contains(shard)) t
-    else {
-      ...t,
-      shards: t.shards.union(Set(shard)),
-      wrong: if (isWrong) t.wrong.union(Set(shard)) else t.wrong,
-      rightInMemory:
-        if (not(isWrong)) t.rightInMemory.union(Set(shard))
-        else if (t.planted == "fingerprint-outlasts-its-shard") t.rightInMemory
-        else t.rightInMemory.exclude(Set(shard))
-    }
+    else { ...t, shards: t.shards.union(Set(shard)), wrong: if (isWrong) t.wrong.union(Set(shard)) else t.wrong }
+  def forgetting(t: State, node: Node): State =
+    if (REPLICAS.contains(node)) { ...t, memories: t.memories.set(node, FORGOTTEN) } else t
   def emptied(r: Node, attempt: Attempt): State = {
     val t = having(r, { ...EMPTY, attempt: attempt })
     if (at(r).row) t.noting("row dropped") else t
@@ -129,7 +133,7 @@ module stripes {
     val joins = isReplica(newest, node) and mapOf(node).number < newest.since.get(node)
     val attempt = if (not(joins)) IDLE else if (breaks("attempt-outlasts-joining")) at(node).attempt else voided(at(node).attempt)
     val t = if (joins) emptied(node, attempt) else s
-    s' = { ...t, adopted: s.adopted.set(node, s.maps.length() - 1) }
+    s' = { ...t, adopted: s.adopted.set(node, s.maps.length() - 1) }.forgetting(node)
   }
 
   // ------------------------------------------------------------------------------------------------------ replicas
@@ -175,6 +179,15 @@ module stripes {
     s' = having(r, { ...at(r), attempt: { ...IDLE, step: nextStep(r), asked: asked, digest: at(r).digest } })
   }
 
+  /// P78: the replica reads the chunk from its stripe, and makes a new one at the holders of its map.
+  action beginRecode = {
+    nondet r = idle.filter(r => at(r).digest != OWN and canRead(r) and mapOf(r).wish != NONE).oneOf()
+    all {
+      not(mapOf(r).joining.contains(r)),
+      s' = having(r, { ...at(r), attempt: { ...IDLE, step: Recode, asked: mapOf(r).wish } })
+    }
+  }
+
   /// P43: a replica adopts another replica's stripe only if both are in the same configuration.
   action beginTakeOver = {
     nondet r = idle.filter(r => not(at(r).row) or (at(r).copy and breaks("copy-gives-way-to-a-writer"))).oneOf()
@@ -190,7 +203,7 @@ module stripes {
     val a = at(r).attempt
     nondet place = a.asked.keys().filter(p => a.asked.get(p) != NO_HOLDER).exclude(a.vouched).oneOf()
     val holder = a.asked.get(place)
-    val isSent = Set(Code, Move).contains(a.step) and names(mapOf(holder).wish, place, holder)
+    val isSent = Set(Code, Recode, Move).contains(a.step) and names(mapOf(holder).wish, place, holder)
     val shard = shardAt(a.asked, place, a.digest)
     val isSourceWrong = a.step == Move and named(r).exists(x => x.place == place and s.wrong.contains(x))
     val t = if (isSent) s.storing(shard, isSourceWrong) else s
@@ -201,8 +214,7 @@ module stripes {
       else {
         ...a,
         vouched: a.vouched.union(Set(place)),
-        // A holder that remembers no fingerprint reads its shard.
-        sawWrong: a.sawWrong or (a.step == RecordChecked and t.wrong.exclude(t.rightInMemory).contains(shard))
+        sawWrong: a.sawWrong or (a.step == RecordChecked and t.wrong.contains(shard))
       }
     s' = {
       ...t,
@@ -219,6 +231,7 @@ module stripes {
     else if (a.step == Record and breaks("recorded-with-k-vouches")) a.vouched.size() >= K
     else if (a.step == RecordChecked and breaks("checked-with-k-fingerprints")) a.vouched.size() >= K
     else if (a.step == Code and breaks("coded-with-k")) a.vouched.size() >= K
+    else if (a.step == Recode and breaks("recoded-with-k")) a.vouched.size() >= K
     else if (a.step == Move and breaks("moved-unasked")) true
     else a.vouched == PLACES
 
@@ -239,6 +252,7 @@ module stripes {
     s' =
       if (a.isVoid) having(r, ended)
       else if (a.step == TakeOver) having(r, { ...recorded, stripe: taken }).noting("taken over")
+      else if (a.step == Recode) having(r, recorded).noting("recoded")
       else if (a.step == Record) having(r, recorded).noting("recorded")
       else if (a.step == RecordChecked and a.sawWrong and not(breaks("fingerprints-not-compared")))
         having(r, ended).noting("wrong parity refused")
@@ -255,11 +269,7 @@ module stripes {
   action crash = {
     nondet node = attempting.union(s.dooms.map(d => d.shard.holder)).oneOf()
     val t = if (REPLICAS.contains(node)) having(node, { ...at(node), attempt: IDLE }) else s
-    s' = {
-      ...t,
-      dooms: s.dooms.filter(d => d.shard.holder != node),
-      rightInMemory: s.rightInMemory.filter(x => x.holder != node)
-    }
+    s' = { ...t, dooms: s.dooms.filter(d => d.shard.holder != node) }.forgetting(node)
   }
 
   // -------------------------------------------------------------------------------------------------------- writer
@@ -270,7 +280,37 @@ module stripes {
     nondet place = PLACES.oneOf()
     nondet digest = (if (breaks("shard-stored-without-a-ticket")) TICKETS.union(Set(OWN)) else TICKETS).oneOf()
     nondet isWrong = Set(false, place == PARITY).oneOf()
-    s' = s.storing({ holder: holder, place: place, digest: digest }, isWrong)
+    val shard = { holder: holder, place: place, digest: digest }
+    val voucher = { shard: shard, collections: s.collections.get(holder), isWrong: isWrong }
+    s' = if (s.shards.contains(shard)) s else { ...s, vouchers: s.vouchers.union(Set(voucher)) }.storing(shard, isWrong)
+  }
+
+  val recording = attempting.filter(r => Set(Record, RecordChecked).contains(at(r).attempt.step))
+
+  /// P79: with a holder's key, a replica learns how many collections that holder has begun.
+  action askKeys = {
+    nondet r = recording.filter(r => s.memories.get(r).since.keys() == Set()).oneOf()
+    s' = { ...s, memories: s.memories.set(r, { ...s.memories.get(r), since: s.collections }) }
+  }
+
+  /// P79: the holder hears nothing of this.
+  action takeVoucher = {
+    nondet r = recording.filter(r => s.memories.get(r).since.keys() != Set()).oneOf()
+    val a = at(r).attempt
+    val memory = s.memories.get(r)
+    nondet v = s.vouchers.filter(v => shardsAt(a.asked, a.digest).contains(v.shard)).oneOf()
+    val after = { ...a, vouched: a.vouched.union(Set(v.shard.place)), sawWrong: a.sawWrong or (a.step == RecordChecked and v.isWrong) }
+    all {
+      not(memory.hasReleased) or breaks("voucher-outlasts-a-release"),
+      v.collections >= memory.since.get(v.shard.holder) or breaks("voucher-older-than-the-memory"),
+      s' = having(r, { ...at(r), attempt: after }).noting("voucher taken")
+    }
+  }
+
+  /// A replica's memory is bounded.
+  action forget = {
+    nondet r = REPLICAS.filter(r => s.memories.get(r).hasReleased).oneOf()
+    s' = s.forgetting(r)
   }
 
   /// P57: the writer may send any stripe, whether or not it has stored the shards. The replica decides.
@@ -328,7 +368,11 @@ module stripes {
     nondet shard = s.shards.filter(x => s.dooms.forall(d => d.shard.holder != x.holder)).oneOf()
     val m = mapOf(shard.holder)
     val asked = if (breaks("only-old-set-asked")) m.since.keys().exclude(m.joining) else m.since.keys()
-    s' = { ...s, dooms: s.dooms.union(Set({ shard: shard, number: m.number, waits: asked })) }
+    s' = {
+      ...s,
+      dooms: s.dooms.union(Set({ shard: shard, number: m.number, waits: asked })),
+      collections: s.collections.setBy(shard.holder, count => count + 1)
+    }
   }
 
   /// P42
@@ -344,7 +388,8 @@ module stripes {
     nondet r = d.waits.oneOf()
     val waits = if (breaks("one-answer-enough")) Set() else d.waits.exclude(Set(r))
     val others = s.dooms.exclude(Set(d))
-    s' = { ...s, dooms: if (needs(r, d)) others else others.union(Set({ ...d, waits: waits })) }
+    val memories = s.memories.setBy(r, memory => { ...memory, hasReleased: true })
+    s' = if (needs(r, d)) { ...s, dooms: others } else { ...s, dooms: others.union(Set({ ...d, waits: waits })), memories: memories }
   }
 
   action delete = {
@@ -398,7 +443,9 @@ module stripes {
       hasWriter: false,
       shards: shardsAt(FIRST_WISH, OWN),
       wrong: Set(),
-      rightInMemory: Set(),
+      vouchers: Set(),
+      collections: HOLDERS.mapBy(_ => 0),
+      memories: REPLICAS.mapBy(_ => FORGOTTEN),
       dooms: Set(),
       happened: Set()
     }
@@ -431,7 +478,10 @@ module stripes {
       hasWriter: true,
       shards: TICKETS.map(ticket => shardsAt(FIRST_WISH, ticket)).flatten(),
       wrong: lies.map(ticket => shardAt(FIRST_WISH, PARITY, ticket)),
-      rightInMemory: TICKETS.exclude(lies).map(ticket => shardAt(FIRST_WISH, PARITY, ticket)),
+      vouchers: TICKETS.map(ticket => shardsAt(FIRST_WISH, ticket)).flatten()
+        .map(x => { shard: x, collections: 0, isWrong: x.place == PARITY and lies.contains(x.digest) }),
+      collections: HOLDERS.mapBy(_ => 0),
+      memories: REPLICAS.mapBy(_ => FORGOTTEN),
       dooms: Set(),
       happened: Set()
     }
@@ -454,7 +504,9 @@ module stripes {
       hasWriter: true,
       shards: shardsAt(FIRST_WISH, 1),
       wrong: Set(),
-      rightInMemory: Set(),
+      vouchers: Set(),
+      collections: HOLDERS.mapBy(_ => 0),
+      memories: REPLICAS.mapBy(_ => FORGOTTEN),
       dooms: Set(),
       happened: Set()
     }.storing(shardAt(moved, PARITY, 1), isWrong)
@@ -495,12 +547,17 @@ module stripes {
     workWithWriter,
     collect,
     adopt,
+    any { askKeys, takeVoucher },
     any { storeShard, storeShard, putCopy, dropRow, changeMap, crash }
   }
   /// For runs in which the replicas come to rest, because no row is dropped and no map is issued.
   action stepResting = any { workWithWriter, workWithWriter, workWithWriter, any { storeShard, putCopy, adopt } }
   /// For runs in which holders collect the writer's shards while its stripe is recorded.
   action stepRecording = any { workWithWriter, collect, collect }
+  /// For runs in which the writer presents vouchers while holders collect, and it stores shards again.
+  action stepVouchers = any { beginRecord, askKeys, takeVoucher, takeVoucher, finish, collect, collect, any { forget, storeShard } }
+  /// For runs in which a writer's stripe is replaced while holders collect.
+  action stepRecoding = any { beginRecode, vouch, vouch, finish, collect, collect }
   /// For runs in which a shard is collected, and stored again by the writer, before its stripe is recorded.
   action stepReplacing = any { workWithWriter, collect, collect, storeShard }
   /// For runs in which a shard is collected, and stored again by the writer, while its stripe is being taken over.
