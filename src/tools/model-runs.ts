@@ -284,28 +284,28 @@ const STRIPES: ModelRuns = {
   ],
 };
 
-function weakThin(name: string, step = "step"): WeakRun {
-  return { name, init: `start("${name}")`, step, stepsMax: 80, breaks: ["I16"] };
+function weakThin(name: string, step = "stepMoving", start = "startThin"): WeakRun {
+  return { name, init: `${start}("${name}")`, step, stepsMax: 40, breaks: ["I16"] };
 }
 
 const THIN_ROWS: ModelRuns = {
   name: "thin rows",
   file: "src/datanode/thinning/model/thin-rows.qnt",
   sound: [
-    soundStripe("replicas, quorums and ballots change (P75, P76)", "init", "step", "thinned", "accepted again"),
-    soundStripe("confirmations grow old", "init", "stepLate", "thinned after a change"),
-    soundStripe("thin rows move", "init", "stepThin", "made whole", "thinned after a change"),
+    soundStripe("replicas, quorums and ballots change (P75, P76)", 'start("")', "step", "thinned", "accepted again"),
+    soundStripe("confirmations grow old", 'start("")', "stepLate", "thinned after a change"),
+    soundStripe("thin rows move", 'startThin("")', "stepMoving", "made whole", "thinned after a change"),
   ],
   weak: [
     // P75
-    weakThin("w-confirmations-enough"),
-    weakThin("ballot-not-checked"),
-    weakThin("configuration-not-checked", "stepLate"),
-    weakThin("another-k-confirmed", "stepThin"),
-    weakThin("place-by-position", "stepThin"),
+    weakThin("w-confirmations-enough", "step", "start"),
+    weakThin("ballot-not-checked", "step", "start"),
+    weakThin("configuration-not-checked", "stepLate", "start"),
+    weakThin("another-k-confirmed"),
+    weakThin("place-by-position"),
     // P76
-    weakThin("any-shard-counts", "stepThin"),
-    weakThin("joining-replica-not-awaited", "stepThin"),
+    weakThin("any-shard-counts"),
+    weakThin("joining-replica-not-awaited"),
   ],
 };
 

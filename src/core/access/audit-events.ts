@@ -4,7 +4,7 @@ import { codeOf } from "../base/errors.ts";
 import { BACKUP_RUNS, bucketName, isMirror, isUpload, isWebhook } from "../base/register-name.ts";
 import { claimedAuthor } from "../cluster/user-authors.ts";
 import type { AuditEvent, Caller } from "../ports.ts";
-import type { Mutate } from "../wire/generated/messages.ts";
+import type { Mutate, Read } from "../wire/generated/messages.ts";
 import { type AnswerBody, type RequestBody, Want } from "../wire/generated/messages.ts";
 import { summaryOfSettings } from "./audit-values.ts";
 import { changeIn, kindOf } from "./table.ts";
@@ -37,12 +37,17 @@ export function noteAnswer({ note, grant }: Caller, request: RequestBody, answer
   } else if (outcome === "ACCESS_DENIED") {
     const about = read ?? fetch ?? request.settle ?? request.confirm ?? request.suspect ?? request.record ?? request.release;
     note({ what: kindOf(request) ?? "unknown", path: (about ?? request.share)?.path, outcome });
-  } else if (fetch || (read && read.want !== Want.BALLOT)) {
+  } else if (fetch || (read && givesData(read, answer))) {
     if (read?.path === BACKUP_RUNS) return; // monitoring reads it all the time
     // A gateway looks at an object's ACL and tags before it decides about a request. That gives nobody the content.
     const isLookUp = grant?.role === "gateway" && read?.want === Want.HEAD;
     note({ what: isLookUp ? "look up" : "read", path: (fetch ?? read)?.path, outcome, isRead: true });
   }
+}
+
+/** Most requests for a shard get only a ballot, as the other requests of a fast read do. */
+function givesData({ want }: Read, { held }: AnswerBody): boolean {
+  return want === Want.SHARD ? held?.contentHeld === true : want !== Want.BALLOT;
 }
 
 /** Undefined: this is only a step of an upload or of a file lock, or a gateway records how far it has notified a webhook. */

@@ -35,7 +35,7 @@ type Operation = "read" | "settle" | ChangeKind;
  * one that asks for more than the ballot.
  */
 function operationIn({ read, mutate, settle }: RequestBody): Operation | undefined {
-  if (read) return read.want === Want.BALLOT ? undefined : "read";
+  if (read) return read.want === Want.BALLOT || read.want === Want.SHARD ? undefined : "read";
   if (mutate) return changeIn(mutate);
   return settle ? "settle" : undefined;
 }

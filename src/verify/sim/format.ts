@@ -37,7 +37,7 @@ export function formatAnswer(request: Request, answer: AnswerBody): string | und
     : accept
       ? ["accept", `${formatBallot(accept.ballot)}${accept.next ? ` and promise ${accept.next}` : ""}`]
       : read
-        ? ["read", read.want === Want.BALLOT ? "ballot" : "head"]
+        ? ["read", read.want === Want.BALLOT || read.want === Want.SHARD ? "ballot" : "head"]
         : mutate
           ? ["mutate", `attempt ${mutate.attempt}`]
           : ["settle", ""];

@@ -1,6 +1,8 @@
 /** The shards of thin rows, and the layouts that use them (P75, P77). */
+
 import { expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
+import { noteAnswer } from "../../../src/core/access/audit-events.ts";
 import { checksumOf } from "../../../src/core/base/checksum.ts";
 import { archivedName, bucketName, partName, USERS, uploadName } from "../../../src/core/base/register-name.ts";
 import { inlineLimitOf } from "../../../src/core/cluster/capacity/inline-limit.ts";
@@ -9,7 +11,8 @@ import { holdsUserContent, thinPiecesOf, thinPlaceOf } from "../../../src/core/c
 import { combineSlowly, interpolateShards } from "../../../src/core/erasure/reed-solomon.ts";
 import { Pieces, piecesNeeded, rowShardOf } from "../../../src/core/erasure/row-shard.ts";
 import { CHUNK_BYTES_DEFAULT, INLINE_BYTES_MAX, KIB } from "../../../src/core/limits.ts";
-import type { ClusterMap } from "../../../src/core/wire/generated/messages.ts";
+import type { Caller } from "../../../src/core/ports.ts";
+import { type ClusterMap, type Held, Want } from "../../../src/core/wire/generated/messages.ts";
 
 const describe = (content: Uint8Array) => ({ sizeBytes: content.length, checksum: checksumOf(content) });
 const CONTENT = new Uint8Array(randomBytes(20_003));
@@ -90,4 +93,12 @@ test("files, archived versions and the bytes of parts are thinned, but no settin
   expect(holdsUserContent(partName("/a", id, 1), true)).toBe(true);
   for (const name of [USERS, bucketName("/b"), uploadName("/a", id), partName("/a", id, 1)])
     expect(holdsUserContent(name, false)).toBe(false);
+});
+
+test("the audit log records a request for a shard only if it has got one", () => {
+  const noted: unknown[] = [];
+  const caller = { note: (event: unknown) => void noted.push(event) } as Caller;
+  for (const contentHeld of [false, true])
+    noteAnswer(caller, { read: { path: `/${contentHeld}`, want: Want.SHARD, version: 0 } }, { held: { contentHeld } as Held });
+  expect(noted).toMatchObject([{ what: "read", path: "/true" }]);
 });

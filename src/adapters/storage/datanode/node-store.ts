@@ -725,7 +725,7 @@ export class SqliteNodeStore implements NodeStore {
     this.#callsSinceThinning = undefined;
     this.#checkpointing = database
       .applyLog()
-      .then(() => database.emptyLog())
+      .then(() => database.flushing(database.emptyLog()))
       .catch((error: unknown) => {
         if (codeOf(error) !== "STORAGE_FULL" && !this.#isClosed) throw error;
       })

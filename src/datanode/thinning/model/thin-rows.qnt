@@ -1,6 +1,6 @@
 /// Thin rows of one version (P75, P76). Replicas ask each other for their pieces, thin their rows and make them whole, each by the
 /// configuration that it has adopted, while replicas and quorums change. Answers may be arbitrarily old. The version may leave
-/// the head and come back, at a new ballot and on only W replicas. Losses are not steps: I16 tries all of them in every state.
+/// the head and come back, at a new ballot and on only W replicas. Losses are not steps: I16 assumes the worst in every state.
 module thinRows {
   type Node = int
   type ReplicaSet = { nodes: Set[Node], w: int }
@@ -47,11 +47,7 @@ module thinRows {
   def configurationAt(r: Node): Configuration = s.configurations[s.adopted.get(r)]
   def whole(ballot: int): Row = { k: 1, place: 0, ballot: ballot }
   def placeOf(r: Node): int =
-    if (breaks("place-by-position")) configurationAt(r).after.nodes.filter(other => other < r).size() else r
-
-  /// P77: whole bytes, or k shards with the same k and different places.
-  def giveContent(nodes: Set[Node]): bool =
-    nodes.exists(r => row(r).k > 0 and nodes.filter(o => row(o).k == row(r).k).map(o => row(o).place).size() >= row(r).k)
+    if (breaks("place-by-position")) configurationAt(r).after.nodes.filter(other => other <= r).size() else r
 
   // ---------------------------------------------------------------------------------------------------------- P75
 
@@ -64,10 +60,10 @@ module thinRows {
     row(peer).k == 1 or row(peer).k == kOf(configurationAt(peer).after) or breaks("another-k-confirmed")
   }
 
-  /// Asks some of the other replicas. An attempt of an earlier ballot or configuration is replaced.
+  /// Asks the other replicas, of which one sometimes does not answer. An outdated attempt is replaced.
   action ask = {
     nondet r = NODES.oneOf()
-    nondet skipped = NODES.union(Set(0)).oneOf()
+    nondet skipped = 1.to(4 * NODES.size()).oneOf()
     val a = if (isAsking(r)) attempt(r) else { number: s.adopted.get(r), ballot: row(r).ballot, confirmed: Set() }
     val confirmed = others(r).exclude(Set(skipped)).filter(peer => confirms(peer, a))
     all {
@@ -163,22 +159,29 @@ module thinRows {
 
   // ---------------------------------------------------------------------------------------------------- invariants
 
+  /// The worst loss takes the whole copies first. Then k shards with the same k and different places must be left (P77).
   /// While the configuration is joint, the old set serves every read.
-  val survivesLosses =
-    newest.before.nodes.powerset().filter(left => left.size() == newest.before.nodes.size() - newest.before.w + 1).forall(giveContent)
+  val survivesLosses = {
+    val nodes = newest.before.nodes
+    val spare = nodes.filter(r => row(r).k == 1).size() - (newest.before.w - 1)
+    spare > 0 or Set(2, 3).exists(k => nodes.filter(r => row(r).k == k).map(r => row(r).place).size() + spare >= k)
+  }
 
   val brokenRules = if (survivesLosses) Set() else Set("I16 the content does not survive the loss of W-1 replicas")
   val safe = survivesLosses
 
   // ---------------------------------------------------------------------------------------------------------- runs
 
-  action begin(planted: str, replicas: ReplicaSet): bool = {
-    nondet lacking = replicas.nodes.union(Set(0)).oneOf()
+  /// Either all replicas have shards, or all but at most one have whole bytes.
+  action begin(planted: str, isThin: bool): bool = {
+    nondet replicas = Set(FOUR, FIVE).oneOf()
+    nondet lacking = (if (isThin) Set(0) else Set(0, 1)).oneOf()
+    def first(r) = if (isThin) { k: kOf(replicas), place: r, ballot: 1 } else whole(1)
     s' = {
       planted: planted,
       configurations: [{ before: replicas, after: replicas }],
       adopted: NODES.mapBy(_ => 0),
-      rows: NODES.mapBy(r => if (replicas.nodes.contains(r) and r != lacking) whole(1) else NO_ROW),
+      rows: NODES.mapBy(r => if (replicas.nodes.contains(r) and r != lacking) first(r) else NO_ROW),
       attempts: NODES.mapBy(_ => IDLE),
       ballot: 1,
       completed: Set(),
@@ -186,8 +189,8 @@ module thinRows {
     }
   }
 
-  action start(planted: str): bool = any { begin(planted, FOUR), begin(planted, FIVE) }
-  action init = start("")
+  action start(planted: str): bool = begin(planted, false)
+  action startThin(planted: str): bool = begin(planted, true)
 
   action move = any { adopt, complete, endChange }
   action rarely(odds: int): bool = {
@@ -195,15 +198,14 @@ module thinRows {
     draw == 1
   }
 
-  action step = any { ask, ask, thin, repair, move, all { rarely(6), beginChange }, all { rarely(12), acceptAgain } }
+  action step = any { ask, ask, thin, repair, move, all { rarely(10), beginChange }, all { rarely(10), acceptAgain } }
   /// For runs in which confirmations grow old, because rows are thinned only after a change.
-  action stepLate = any { ask, move, all { rarely(6), beginChange }, all { last > 1, thin } }
-  /// For runs in which rows are thinned before each change, and no replica makes its row whole unasked.
-  action stepThin = any {
+  action stepLate = any {
     ask,
-    ask,
-    thin,
     move,
-    all { newest.after.nodes.filter(r => row(r).k > 1).size() >= newest.after.nodes.size() - 1, beginChange }
+    all { last == 0, NODES.filter(r => mayThin(r)).size() > 2, beginChange },
+    all { last > 1, thin }
   }
+  /// For runs in which no replica makes its row whole unasked.
+  action stepMoving = any { ask, ask, thin, move, all { last == 0 or rarely(20), beginChange } }
 }
