@@ -40,13 +40,15 @@ oidc:
   # A Secret of yours with the files that the providers name. It is mounted at /oidc.
   existingSecret: ""
 
-# Each file has `copies` copies. A write waits for `write` of them, and a read for `read`. 0: a majority.
+# Each file has `copies` copies. A write waits for `write` of them, and a read for `read`, where 0 stands for a majority.
+# While all three are 0, a new release chooses its quorum once, and an existing one keeps the quorum that it has.
 quorum:
-  copies: 3
+  copies: 0
   write: 0
   read: 0
 
-# Whether a new release takes the erasure code 2+2 from four DataNodes, and 4+2 from six. Later, use `qdfs storage set`.
+# Whether a new release with four DataNodes or more takes an erasure code, and the quorum that matches it, so that any two disks
+# may fail. Later, use `qdfs storage set`.
 chooseErasureCode: true
 
 # Gives --yes to the SuperNodes and the backup, so that a shorter QDFS_TOMBSTONE_GRACE or backup.keep applies even if that deletes
@@ -55,6 +57,7 @@ allowPurge: false
 
 supernode:
   # 1, 3 or 5. 0: as many as are installed, and at first 3. A new one needs the recovery key.
+  # With five DataNodes or more, take 5, so that repairs go on without any two disks.
   replicas: 0
   # Kubernetes allows no change of these two after the installation. An empty class is the default one.
   storage: 10Gi

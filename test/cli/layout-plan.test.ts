@@ -70,7 +70,9 @@ test.each([
   ["a growing store that has chosen one", { used: 2, stored: { superNodes: 1 } }, 1],
   ["a growing store with little memory", { used: 2, mib: 700, stored: { superNodes: 3, hasDefaultSuperNodes: true } }, 3],
   ["three disks that get room", { used: 3 }, 1],
-  ["one of several machines", { hosts: "http://n{1...3}" }, 1],
+  ["the first of three machines", { hosts: "http://n{1...3}" }, 2],
+  ["the first of three machines with little memory", { hosts: "http://n{1...3}", mib: 700 }, 1],
+  ["one of five machines", { hosts: "http://n{1...5}" }, 1],
 ])("the number of SuperNodes of %s", (_, facts, count) => {
   expect(plan(facts).processes.supernode).toBe(count);
 });
@@ -90,9 +92,9 @@ test("every plan fits its disks, and any budget in which the store can start at 
     for (const parity of [undefined, 3, 4, 8, 99])
       for (const spareMib of [0, 79, 80, 160, 400, 1000]) {
         const mib = memoryBytesMin({ gateway: 1, datanode: disks, supernode: 1 }) / MIB + spareMib;
-        const { processes, quorum } = plan({ disks, parity, mib });
+        const { processes, quorum, superNodesWithMemory } = plan({ disks, parity, mib });
         expect(quorum.n).toBeLessThanOrEqual(disks);
-        expect(memoryBytesMin(processes)).toBeLessThanOrEqual(mib * MIB);
+        expect(memoryBytesMin({ ...processes, supernode: superNodesWithMemory })).toBeLessThanOrEqual(mib * MIB);
       }
 });
 

@@ -138,6 +138,29 @@ test.if(process.platform === "linux")("the sidecar publishes the pods that hold 
   expect(String((await runCommand("/bin/bash", ["-c", script], { env })).stdout)).toBe('{"dn-1":0,"dn-2":1,"dn-3":2}\n');
 });
 
+test.if(process.platform === "linux").each([
+  [{ n: 5, w: 3, r: 3 }, 2],
+  [{ n: 4, w: 3, r: 2 }, 1],
+  [{ n: 3, w: 1, r: 3 }, 0],
+  [
+    {
+      n: 5,
+      w: 3,
+      r: 3,
+      quorums: [
+        { n: 3, w: 2, r: 2 },
+        { n: 5, w: 3, r: 3 },
+      ],
+    },
+    1,
+  ],
+])("with the quorum %j, the sidecar limits the disruption budget to %d", async (quorum, spare) => {
+  const steps = `failures=0; load() { :; }; store() { echo "$3"; }; qdfs() { echo "$QUORUM"; }; attempt publish_spare`;
+  const script = readFileSync(join(ROOT, "deploy/helm/scripts/setup.sh"), "utf8").replace(/^while true.*/ms, () => steps);
+  const env = { PATH: "/usr/bin:/bin", QUORUM: JSON.stringify(quorum) };
+  expect(String((await runCommand("/bin/bash", ["-c", script], { env })).stdout)).toBe(`${spare}\n`);
+});
+
 test.if(process.platform === "linux")("only a new installation opens the buckets that its tables have created", async () => {
   using dir = scratch();
   const steps = `
@@ -158,6 +181,7 @@ test.if(process.platform === "linux")("only a new installation opens the buckets
 test.if(process.platform === "linux").each([
   ["a new release, once all DataNodes have joined", "install; turn 3; echo all; turn 4; turn 4", "all\nset auto\n"],
   ["a failed choice again", "install; FAILS=1 turn 4; turn 4; turn 4", "set auto\nset auto\n"],
+  ["a choice that was interrupted after the code", "install; FAILS=1 turn 4; CODE=2+2 turn 4; turn 4", "set auto\nset auto\n"],
   ["an upgraded release", "turn 4", ""],
   ["a release that grows", "install; echo a,b,c >config/datanodes; turn 3; echo a,b,c,d >config/datanodes; turn 4", ""],
   ["a release that has declined", "install; choose false; turn 4; choose true; turn 4", ""],

@@ -14,6 +14,7 @@ import { COPY_UNIT_TEST_BUGS } from "./planted-copy-bugs.ts";
 import { DIRECT_UNIT_TEST_BUGS } from "./planted-direct-bugs.ts";
 import { DISK_BUGS } from "./planted-disk-bugs.ts";
 import { DOWNLOAD_BUGS } from "./planted-download-bugs.ts";
+import { LAYOUT_BUGS } from "./planted-layout-bugs.ts";
 import { LISTING_BUGS } from "./planted-listing-bugs.ts";
 import { LOCK_UNIT_TEST_BUGS } from "./planted-lock-bugs.ts";
 import { LOW_DISK_GUARD_BUGS } from "./planted-low-disk-bugs.ts";
@@ -571,6 +572,7 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   },
   ...BACKUP_UNIT_TEST_BUGS,
   ...RESTORE_GUARD_BUGS,
+  ...LAYOUT_BUGS,
   ...LISTING_BUGS,
   ...OUTAGE_BUGS,
   ...USER_UNIT_TEST_BUGS,

@@ -122,18 +122,24 @@ apply_quorum() {
   apply quorum "$quorum" quorum set "$quorum" --no-wait --source=chart
 }
 
-# A new cluster chooses its storage once, when all its DataNodes have joined. It serves meanwhile, because a pod may never start.
+# A new cluster chooses its layout once, when all its DataNodes have joined, and have named their hosts. It serves meanwhile,
+# because a pod may never start. A quorum from the values stays, and so does a code that the owner has set first.
 choose_storage() {
   local state wanted json
   state=$(load join storage)
-  [ "$state" = undecided ] || return 0
+  [[ $state == undecided || $state == choosing ]] || return 0
   wanted=$(tr , '\n' </config/datanodes | grep -c .)
-  if [[ $(</config/choose-erasure-code) == true ]] && ((wanted >= 4)); then
+  if [[ $state == undecided && $(</config/choose-erasure-code) == true ]] && ((wanted >= 4)); then
     json=$(qdfs nodes --json --timeout 1m)
     (($(printf '%s\n' "$json" | grep -c .) >= wanted)) || return 0
     json=$(qdfs storage --json --timeout 1m)
-    if [ "$(field code "$json")" = copies ]; then qdfs storage set auto "${PATIENCE[@]}"; fi
+    # The choice sets the code and then the quorum, so an interrupted one must not be taken for the owner's code.
+    if [ "$(field code "$json")" = copies ]; then
+      store join storage choosing
+      state=choosing
+    fi
   fi
+  if [ "$state" = choosing ]; then qdfs storage set auto "${PATIENCE[@]}"; fi
   store join storage decided
 }
 
@@ -226,6 +232,19 @@ publish_holders() {
   [ "$published" = "$holders" ] || store join holders "$holders"
 }
 
+# Tells the template "qdfs.quorum" how many DataNodes may be away. During a change, the stricter of the quorums counts.
+publish_spare() {
+  local json published spare= n w r
+  json=$(qdfs quorum --json --timeout 1m)
+  while [[ $json =~ \"n\":([0-9]+),\"w\":([0-9]+),\"r\":([0-9]+)(.*) ]]; do
+    n=${BASH_REMATCH[1]} w=${BASH_REMATCH[2]} r=${BASH_REMATCH[3]} json=${BASH_REMATCH[4]}
+    n=$((n - (w > r ? w : r)))
+    spare=$((n < ${spare:-$n} ? n : ${spare:-$n}))
+  done
+  published=$(load join spare)
+  [ "$published" = "$spare" ] || store join spare "$spare"
+}
+
 # `kubectl logs` shows this container by default, so it says where to look.
 await_supernode() {
   local tries=0
@@ -260,6 +279,7 @@ while true; do
     if ((failures == 0)); then attempt admit_gateways; fi
     attempt choose_storage
     attempt publish_holders
+    attempt publish_spare
   fi
   sleep $((failures == 0 ? 10 : 3))
 done

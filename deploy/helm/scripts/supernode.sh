@@ -12,7 +12,9 @@ if grep -qsE '"clusterId": *"[^"]' "$QDFS_DATA/identity.json"; then
   exec qdfs supernode "$@" --secure
 fi
 if [[ $POD == *-0 && ! -s /admin/token ]] && ! bash /config/any-ready.sh "$(other_supernodes)"; then
-  exec qdfs supernode "$@" --secure --quorum "$(</config/quorum)"
+  quorum=$(</config/quorum)
+  if [ "$quorum" = none ]; then exec qdfs supernode "$@" --secure; fi
+  exec qdfs supernode "$@" --secure --quorum "$quorum"
 fi
 
 cat >&2 <<TEXT

@@ -81,18 +81,32 @@ sleep, so bcrypt makes the pause between two looks.
 {{- join "," $addresses -}}
 {{- end -}}
 
-{{/* As JSON: the quorum as qdfs takes it, and how many DataNodes may be away while all files can be read and written. */}}
+{{/*
+As JSON: the quorum as qdfs takes it, or "none" if the values set none, and how many DataNodes may be away while all files can be
+read and written. The quorum in force may allow fewer than the values do. setup.sh publishes its number, and until it has, the
+installed budget is the limit.
+*/}}
 {{- define "qdfs.quorum" -}}
-{{- $n := int .Values.quorum.copies -}}
+{{- $isSet := or (int .Values.quorum.copies) (int .Values.quorum.write) (int .Values.quorum.read) -}}
+{{- $n := int .Values.quorum.copies | default 3 -}}
 {{- $w := int .Values.quorum.write | default (add1 (div $n 2)) -}}
 {{- $r := int .Values.quorum.read | default (add1 (div $n 2)) -}}
 {{- if or (le (add $w $r) $n) (gt (max $w $r) $n) -}}
 {{- fail (printf "quorum.write (%d) and quorum.read (%d) must each be at most quorum.copies (%d), and together more" $w $r $n) -}}
 {{- end -}}
 {{- if lt (int .Values.datanode.replicas) $n -}}
-{{- fail (printf "%d copies need as many DataNodes. Raise datanode.replicas, or lower quorum.copies" $n) -}}
+{{- fail (printf "%d copies need as many DataNodes. Raise datanode.replicas, or set a lower quorum.copies" $n) -}}
 {{- end -}}
-{{- dict "spec" (printf "n=%d,w=%d,r=%d" $n $w $r) "spare" (sub $n (max $w $r)) | toJson -}}
+{{- $name := include "qdfs.name" . -}}
+{{- $spare := sub $n (max $w $r) -}}
+{{- $join := lookup "v1" "Secret" .Release.Namespace (printf "%s-join" $name) | default dict -}}
+{{- with dig "data" "spare" "" $join | b64dec -}}
+{{- $spare = min $spare (atoi .) -}}
+{{- else -}}
+{{- $installed := lookup "policy/v1" "PodDisruptionBudget" .Release.Namespace (printf "%s-datanode" $name) | default dict -}}
+{{- $spare = min $spare (dig "spec" "maxUnavailable" $spare $installed) -}}
+{{- end -}}
+{{- dict "spec" (ternary (printf "n=%d,w=%d,r=%d" $n $w $r) "none" (gt $isSet 0)) "spare" $spare | toJson -}}
 {{- end -}}
 
 {{/* The name of the Secret with the S3 key that the user has given. Empty: there is none. */}}

@@ -10,7 +10,12 @@ import { SUPERNODES_MAX, superNodesFor } from "../../core/cluster/map/supernodes
 import type { QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
 import { MIB } from "../../core/limits.ts";
 import { type Directory, isMember } from "../../host/supervisor/machines/directories.ts";
-import { type ListedMachine, type MachineList, REDUNDANCY } from "../../host/supervisor/machines/machine-list.ts";
+import {
+  countOwnSuperNodes,
+  type ListedMachine,
+  type MachineList,
+  REDUNDANCY,
+} from "../../host/supervisor/machines/machine-list.ts";
 import { newestRecord } from "../../host/supervisor/machines/own-state.ts";
 import { type SuperNodeWish, superNodeCountOf } from "../../host/supervisor/machines/supernode-count.ts";
 import { fitGateways, type GatewayWish } from "../flags/gateways-flag.ts";
@@ -43,6 +48,8 @@ export interface LayoutPlan {
   readonly superNodes: SuperNodeWish;
   /** The processes that share this machine's memory budget. */
   readonly processes: Readonly<Record<"gateway" | "datanode" | "supernode", number>>;
+  /** This includes the SuperNodes that `qdfs storage set auto` may add while the machine runs. */
+  readonly superNodesWithMemory: number;
   readonly notices: readonly string[];
   /** Each says in which respect the store is less safe than its owner expects. */
   readonly warnings: readonly string[];
@@ -62,7 +69,11 @@ export function planLayout(facts: LayoutFacts): LayoutPlan {
     Math.min(datanode, superNodeCountOf({ asked: facts.superNodes, ofNewStore }, list, directories).superNodes ?? 1);
   const useful = isNew ? protection.superNodes : superNodesFor(facts.grownQuorum.n);
   const ofNewStore = [SUPERNODES_MAX, REDUNDANCY].find((count) => count <= useful && bytesFor(count) <= budgetBytes) ?? 1;
-  const [supernode, wanted] = [countWith(ofNewStore), countWith(useful)];
+  const share = countOwnSuperNodes(list, facts.own, protection.superNodes);
+  const ofSeveral = share > 1 && bytesFor(share) <= budgetBytes ? share : 1;
+  const [supernode, wanted] = list.length > 1 ? [ofSeveral, 1] : [countWith(ofNewStore), countWith(useful)];
+  const gateway = fitGateways(gateways, { datanode, supernode }, budgetBytes);
+  const mayGrow = facts.superNodes === undefined && memoryBytesMin({ gateway, datanode, supernode: share }) <= budgetBytes;
   const shortage =
     `the memory budget allows only ${formatMany(supernode, "SuperNode")} instead of ${wanted}, so fewer disks may fail without ` +
     `an outage. To get them, restart with --supernodes ${useful} and a --memory of at least ${bytesFor(useful) / MIB}MiB`;
@@ -72,7 +83,8 @@ export function planLayout(facts: LayoutFacts): LayoutPlan {
     notices,
     isNew,
     superNodes: { asked: facts.superNodes, ofNewStore },
-    processes: { gateway: fitGateways(gateways, { datanode, supernode }, budgetBytes), datanode, supernode },
+    processes: { gateway, datanode, supernode },
+    superNodesWithMemory: mayGrow ? Math.max(supernode, share) : supernode,
     warnings: [...warnings, ...(supernode < wanted ? [shortage] : [])],
   };
 }

@@ -82,7 +82,7 @@ export function planMove(paths: readonly string[], given: ClusterShape, output: 
       await awaitDisks();
       // An earlier start may have founded the cluster with other flags.
       if (formatQuorum((await client.refreshMap()).policy) !== formatQuorum(policy)) {
-        await client.setQuorum({ ...policy, dryRun: false });
+        await client.setQuorum({ ...policy, automatic: given.quorum === undefined, dryRun: false });
         await awaitDisks();
       }
       await client.setStorage(storage.k === 0 ? storage : { directShards: true, ...storage });

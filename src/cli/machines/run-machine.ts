@@ -4,7 +4,7 @@ import { resolve } from "node:path";
 import type { Client } from "../../client/client.ts";
 import { assert, type Exit, QdfsError } from "../../core/base/errors.ts";
 import { formatMany, parseCount } from "../../core/base/units.ts";
-import type { ProtectionWish } from "../../core/cluster/capacity/protection.ts";
+import { COPIES, type ProtectionWish } from "../../core/cluster/capacity/protection.ts";
 import { SUPERNODES_MAX } from "../../core/cluster/map/supernodes.ts";
 import { formatQuorumSpec, type QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
 import { PARITY_SHARDS_MAX } from "../../core/limits.ts";
@@ -122,9 +122,9 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
   };
   refuseStrayWords(command.volumes, disks.directories);
   // The memory must be divided now. The rest of the plan waits until the disks are mounted, and MinIO's drives have been read.
-  const { processes } = planLayout({ ...facts, quorum: facts.quorum ?? widestQuorumOn(facts.directories) });
+  const { processes, superNodesWithMemory } = planLayout({ ...facts, quorum: facts.quorum ?? widestQuorumOn(facts.directories) });
   const gateways = processes.gateway;
-  const memoryOf = applyMemory(flags.memory, "gateway", processes, output);
+  const memoryOf = applyMemory(flags.memory, "gateway", { ...processes, supernode: superNodesWithMemory }, output);
   const mirror = await prepareMirror(flags, output);
   const backup = await prepareBackup(flags, output);
   if (flags.secretsFile !== undefined) requireWritable(flags.secretsFile, resolve(own.directories[0] ?? ""));
@@ -187,7 +187,12 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     keyFiles,
     firstQuorum: formatQuorumSpec(plan.quorum),
     quorum: formatQuorumSpec(shape.grownQuorum),
-    superNodes: { ...plan.superNodes, takenPorts: frontPorts.flatMap((one) => [one, one - HTTP_PORT_OFFSET]) },
+    isQuorumChosen: shape.quorum !== undefined,
+    superNodes: {
+      ...plan.superNodes,
+      withMemory: superNodesWithMemory,
+      takenPorts: frontPorts.flatMap((one) => [one, one - HTTP_PORT_OFFSET]),
+    },
     restored: flags.restored,
     nodeFlags: command.childArguments("datanode", { ...passedOn, memory: memoryOf("datanode") }),
     superFlags: command.childArguments("supernode", {
@@ -197,8 +202,9 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     }),
     carryOver: (admin, anonymous, wasOpen) => carryOver(admin, anonymous, { runtime, wasOpen, say }),
     onFounding: async (admin) => {
-      if (storage === undefined && move === undefined)
-        await foundProtection(admin, { failures: command.parity, quorum: shape.quorum }, say);
+      // A move sets its code itself, and counts MinIO's drives as disks even if they share a file system.
+      const wish = { failures: command.parity, quorum: move?.quorum ?? shape.quorum, code: move ? COPIES : storage };
+      await foundProtection(admin, wish, shape.quorum === undefined, say);
     },
     onComplete: storage !== undefined && move === undefined ? declareStorage : undefined,
     describeLayout: () => describeLayout({ address: machine.address, runtime }, variables),
@@ -243,12 +249,18 @@ function widestQuorumOn(directories: readonly Directory[]): QuorumSpec | undefin
  * Gives a store its first storage, before it serves S3. The quorum changes if the directories of another machine turn out to
  * share a file system, or if an interrupted first start had other flags. A code that such a start has set stays.
  */
-async function foundProtection(admin: Client, wish: ProtectionWish, say: (text: string) => void): Promise<void> {
+async function foundProtection(
+  admin: Client,
+  wish: ProtectionWish,
+  automatic: boolean,
+  say: (text: string) => void,
+): Promise<void> {
   const { storage } = await admin.refreshMap();
-  const { quorum, code } = await chooseProtection(admin, { ...wish, code: storage ?? undefined });
-  await admin.setQuorum({ ...quorum, dryRun: false });
+  const { quorum, code, superNodes } = await chooseProtection(admin, { ...wish, code: wish.code ?? storage ?? undefined });
+  await admin.setQuorum({ ...quorum, automatic, supernodes: superNodes, dryRun: false });
+  if (wish.code !== undefined || code.k === 0) return;
   // A single parity shard is weaker than three copies, but then the owner has asked for it.
-  if (code.k > 0) await applyStorage(admin, { k: code.k, m: code.m, acceptRisk: code.m === wish.failures }, true, say);
+  await applyStorage(admin, { k: code.k, m: code.m, acceptRisk: code.m === wish.failures }, true, say);
 }
 
 async function applyStorage(

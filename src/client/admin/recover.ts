@@ -16,6 +16,7 @@ import { deadOf, largestWriteQuorum, placeable } from "../../core/cluster/map/st
 import { isMajority } from "../../core/cluster/map/supernodes.ts";
 import { machineOf, machinesIn } from "../../core/cluster/membership/machines.ts";
 import { partitionsLosingWrites } from "../../core/cluster/membership/replacement.ts";
+import { isOwnersQuorum } from "../../core/cluster/quorum/quorum-source.ts";
 import { parseQuorumSpec, type QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
 import { outcomeOf } from "../../core/doctor/exposure.ts";
 import { isListed } from "../../core/doctor/launch.ts";
@@ -24,7 +25,7 @@ import {
   canRecoverSuperNodes,
   type ObservedSuperNode,
   observedSuperNodes,
-  survivingMinority,
+  survivorsOnOneMachine,
 } from "../../core/doctor/supernodes.ts";
 import { upgradeFinding } from "../../core/doctor/upgrade.ts";
 import { type ClusterMap, LeaveStep, type Node, NodeState } from "../../core/wire/generated/messages.ts";
@@ -33,7 +34,7 @@ import { ARRIVAL_MS, type OperatorPorts, poll } from "./replace.ts";
 export interface RecoveryPlan {
   /** The SuperNode that continues. Undefined: none is left, so one is rebuilt. */
   readonly survivor: ObservedSuperNode | undefined;
-  /** The addresses of the other surviving SuperNodes of a single machine, which stops them, and lets them join again. */
+  /** The addresses of the other surviving SuperNodes on the same machine, which stops them, and lets them join again. */
   readonly rejoining: readonly string[];
   /** The SuperNodes that are given up. If there are none, the survivor has a majority already. */
   readonly lostSuperNodes: readonly ObservedSuperNode[];
@@ -59,7 +60,7 @@ export function planRecovery(observations: Observations, onlySuperNodes = false)
   const { map } = observations;
   const members = observedSuperNodes(observations);
   const [up, silent] = [members.filter(isAnswering), members.filter((member) => !isAnswering(member))];
-  const [survivor = up[0], ...others] = survivingMinority(observations);
+  const [survivor = up[0], ...others] = survivorsOnOneMachine(observations);
   if (survivor === undefined && !isListed(map))
     throw refusal("no SuperNode answers. Start the surviving one. If all are lost, see `qdfs help recovery`");
   const live = answering(observations);
@@ -191,6 +192,7 @@ export async function untilSurvivorLeads(ports: OperatorPorts, { survivor, lostN
 export async function giveUpNodes({ client }: OperatorPorts, { lostNodes, quorum }: RecoveryPlan): Promise<void> {
   if (lostNodes.length === 0) return;
   const { n, w, r, name } = quorum;
-  await client.setQuorum({ n, w, r, name, dryRun: false });
+  const automatic = !isOwnersQuorum(await client.status({ eventual: true }));
+  await client.setQuorum({ n, w, r, name, automatic, dryRun: false });
   for (const node of lostNodes) await client.leave({ node, step: LeaveStep.REMOVE_DEAD, dryRun: false, acceptLoss: true });
 }

@@ -28,6 +28,7 @@ export const FINDING_KINDS = {
   "shards-kept": "disks fill faster while a DataNode with shards is away",
   "storage-changing": "not everything is stored with the chosen code yet",
   "code-fits": "an erasure code fits this cluster, and would save space",
+  "could-survive-more": "with the quorum and the code of a new store, more disks could fail",
   // Repair and rebalancing
   moving: "partitions are moving to other DataNodes",
   stuck: "partitions cannot finish changing their replicas",

@@ -4,6 +4,7 @@ import { shellCommand } from "../base/shell.ts";
 import { formatMany, formatSize } from "../base/units.ts";
 import { codeCommand } from "../cluster/capacity/code-advice.ts";
 import { whyCodeDoesNotFit } from "../cluster/capacity/domains.ts";
+import { AUTO_COMMAND } from "../cluster/capacity/protection-advice.ts";
 import {
   type Code,
   DOWN_NODE_LIMIT,
@@ -15,6 +16,7 @@ import {
 import { fittingCode, riskOf } from "../cluster/capacity/storage-plan.ts";
 import { lacksShards } from "../cluster/health/health.ts";
 import { deadOf, isGone, placeable, standingOf } from "../cluster/map/standing.ts";
+import { isOwnersQuorum } from "../cluster/quorum/quorum-source.ts";
 import { MIB } from "../limits.ts";
 import { Standing } from "../wire/generated/messages.ts";
 import { addition, drainCancellation } from "./disk-advice.ts";
@@ -69,7 +71,7 @@ function fewerCopies({ map }: Observations): readonly DoctorFinding[] {
   const { storage, policy, gone = [] } = map;
   if (!storage || storage.m < policy.n) return [];
   const isChosen = gone.length + deadOf(map).size < 2;
-  const raise = shellCommand`qdfs quorum set majority,n=${storage.m + 1}`;
+  const raise = isOwnersQuorum(map) ? shellCommand`qdfs quorum set majority,n=${storage.m + 1}` : AUTO_COMMAND;
   const fix = [placeable(map).length > storage.m ? raise : `${raise}   # after you have added disks`];
   const what = `there are too few copies for the erasure code: ${riskOf(map)}`;
   return [finding("few-copies-for-code", isChosen ? "note" : "warning", what, { fix })];

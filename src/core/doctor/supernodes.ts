@@ -82,9 +82,14 @@ export function canRecoverSuperNodes(observations: Observations): boolean {
  * SuperNodes, a second one may be left, which then joins again and loses its map. So the newest map comes first.
  */
 export function survivingMinority(observations: Observations): readonly ObservedSuperNode[] {
+  return machinesIn(observations.map).length > 1 ? [] : survivorsOnOneMachine(observations);
+}
+
+/** The same for `qdfs recover`, which also goes on with the two SuperNodes of one machine of several. */
+export function survivorsOnOneMachine(observations: Observations): readonly ObservedSuperNode[] {
   const { map } = observations;
   const up = observedSuperNodes(observations).filter(({ silence }) => silence === undefined);
-  if (!isListed(map) || machinesIn(map).length > 1) return [];
+  if (!isListed(map) || new Set(up.map(({ address }) => hostOf(address))).size > 1) return [];
   if (isMajority(map, (number) => up.some((one) => one.number === number))) return [];
   const told = ({ address }: ObservedSuperNode, field: "generation" | "mapVersion"): number => {
     const answer = observations.superNodes.find((server) => server.address === address)?.answer;
@@ -282,7 +287,7 @@ function placementFindings(map: ClusterMap, members: readonly ObservedSuperNode[
 }
 
 /** The command that adds a SuperNode. At the address of a member, it replaces that one. */
-function joining(map: ClusterMap, members: readonly string[], address?: string): string {
+export function joining(map: ClusterMap, members: readonly string[], address?: string): string {
   const isLocal = members.every((member) => isLoopback(hostOf(member)));
   const where = isLocal ? ["--port", "PORT"] : ["--host", "HOST"];
   const start = address === undefined ? shellCommand`qdfs supernode ${where} --data DIR` : superNodeStart(address);

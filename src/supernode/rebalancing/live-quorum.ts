@@ -17,6 +17,7 @@ import { mustVerify } from "../../core/cluster/map/must-verify.ts";
 import { joiningIn, movesOf, withChangesEnded } from "../../core/cluster/map/rebalance-plan.ts";
 import { distinctSets } from "../../core/cluster/map/replica-sets.ts";
 import { placeable } from "../../core/cluster/map/standing.ts";
+import { SUPERNODES_MAX } from "../../core/cluster/map/supernodes.ts";
 import type { QuorumSize } from "../../core/cluster/quorum/adaptive-quorum.ts";
 import { isInForce } from "../../core/cluster/quorum/quorum-in-force.ts";
 import { ADAPTIVE, checkedQuorum, formatQuorum, type QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
@@ -24,7 +25,7 @@ import { REBALANCE_LOOK_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { CatalogueTotals, QuorumChangeEnd, QuorumChanger } from "../../core/supernode-ports.ts";
 import type { Rebalance, SetQuorumReply, SetQuorumRequest } from "../../core/wire/generated/messages.ts";
-import { type ClusterMap, NodeState, type Policy } from "../../core/wire/generated/messages.ts";
+import { type ClusterMap, NodeState, type Policy, QuorumSource } from "../../core/wire/generated/messages.ts";
 import type { MapInForce } from "../membership/map-in-force.ts";
 import { typicalMs } from "./rebalance-rates.ts";
 
@@ -60,11 +61,14 @@ export class LiveQuorum implements QuorumChanger {
   async set(request: SetQuorumRequest): Promise<SetQuorumReply> {
     const { maps, totals, partitionBytes } = this.#parts;
     const asked = checkedQuorum({ n: request.n, w: request.w, r: request.r, name: request.name || "custom" });
+    const supernodes = Math.min(request.supernodes ?? 0, SUPERNODES_MAX);
     const { reply } = await maps.change((map) => {
       requireNodes(map, asked.n);
       const before = map.policy;
       const goesOn = asked.name === ADAPTIVE && before.name === ADAPTIVE && asked.n === before.n;
-      const next = withQuorum(map, goesOn ? { ...asked, w: before.w, r: before.r } : asked);
+      const source = request.automatic ? QuorumSource.AUTOMATIC : QuorumSource.OWNER;
+      const marked = { ...map, policy: { ...before, source, ...(supernodes > 0 && { supernodes }) } };
+      const next = withQuorum(marked, goesOn ? { ...asked, w: before.w, r: before.r } : asked);
       requireCodeFits(map, [next], `with ${formatQuorum(asked)}`);
       const reply = { before, after: next.policy, ...planOf(next, totals(), partitionBytes()) };
       return { map: request.dryRun ? map : next, reply };

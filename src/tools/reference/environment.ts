@@ -62,7 +62,8 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     MINIO_BROWSER_REDIRECT: "`off` turns that redirect off",
     MINIO_DEFAULT_BUCKETS: "buckets to create",
     "MINIO_SITE_REGION MINIO_REGION MINIO_REGION_NAME": "the region",
-    MINIO_STORAGE_CLASS_STANDARD: "`EC:3` or more chooses the quorum and the erasure code of a new store on one machine",
+    MINIO_STORAGE_CLASS_STANDARD:
+      "`EC:m` says how many disks of a new store may fail, from 1 to 4. The quorum and the erasure code follow from that",
     MINIO_DOMAIN: "as `--domain`",
     KUBERNETES_SERVICE_HOST: "set by Kubernetes. The host `minio.DOMAIN` is then the Service, not a bucket",
     MINIO_API_ROOT_ACCESS: "`off` is refused, because the root key always has all rights",

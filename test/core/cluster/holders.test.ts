@@ -149,8 +149,8 @@ describe("a code", () => {
   });
 
   test.each([
-    ["aaaaaa", 4, 6, "2+2"],
-    ["aabbcc", 4, 6, "2+2"],
+    ["aaaaaa", 4, 6, "3+2"],
+    ["aabbcc", 4, 6, "3+2"],
     ["aaaa", 2, 4, "copies"],
     ["aaabb", 2, 5, "copies"],
   ])("on the hosts %s with %d+2, a refused drain names a storage that allows it", (hosts, k, node, way) => {

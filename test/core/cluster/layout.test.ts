@@ -142,9 +142,10 @@ test.each([
   ["abc", {}, undefined],
   ["abcd", {}, "2+2"],
   ["aaaa", {}, undefined],
-  ["abcdefgh", {}, "4+2"],
-  ["abcdefgh", { code: { k: 4, m: 2 } }, undefined],
-  ["abcdefghijkl", FIVE, "8+4"],
+  ["abcdefgh", {}, "6+2"],
+  ["abcdef", { code: { k: 4, m: 2 } }, undefined],
+  ["abcdefghijkl", FIVE, "10+2"],
+  ["abcdefghijkl", { ...FIVE, code: { k: 4, m: 4 } }, "8+4"],
 ])("the code that is suggested for the disks %s with %j", (devices, options, code) => {
   expect(/qdfs storage set (\S+)/.exec(formatLayout(layout(devices, options)).join("\n"))?.[1]).toBe(code);
 });
@@ -169,7 +170,8 @@ test("a better code is said to take more CPU time only if the store has copies",
   expect(formatLayout(layout("abcdef")).join()).toContain("more CPU time, and a disk can be drained");
   const text = formatLayout(layout("abcdef", { code }), { code }).join("\n");
   expect(text).toContain("storage set 4+2\nwith that erasure code, a disk can be drained");
-  expect(formatLayout(layout("abcdefg", { code }), { code }).join()).not.toContain("with that erasure code");
+  const spare = layout("abcdefg", { code, hosts: "xxxyyzz" });
+  expect(formatLayout(spare, { code }).join()).toMatch(/storage set 4\+2$/);
 });
 
 test.each(["abcd", "aaaa", "abcdef"])("direct shards are offered for the code in force on the disks %s", (devices) => {

@@ -16,6 +16,8 @@ const TRASH = [900, 70_000, 300_000, 5_000_000].map((size, at) => ({
 }));
 /** Short enough that a fourth disk takes over the share of an absent one. */
 const FLAGS = ["--replace-after", "10s"];
+/** With the default quorum, four disks have no spare one. */
+const WITH_SPARE = ["--quorum", "majority,n=3"];
 
 for (const count of [2, 4])
   test.if(WITH_MACHINES)(
@@ -24,7 +26,7 @@ for (const count of [2, 4])
       await using network = await TestNetwork.create(3);
       const store = await SeveralDisks.mount(network, count);
       const { machine, s3, objects } = store;
-      await store.create(...FLAGS);
+      await store.create(...FLAGS, ...(count === 4 ? WITH_SPARE : []));
       for (const { path, body } of TRASH)
         expect([(await s3.send("PUT", path, { body })).status, (await s3.send("DELETE", path)).status]).toEqual([200, 204]);
 

@@ -111,7 +111,7 @@ withDisks(3, "the SuperNodes follow another --port", async (store) => {
 
 withDisks(5, "SuperNodes have left a disk when its drain or removal ends", async (store) => {
   const { machine } = store;
-  await store.create("--quorum", "read-optimized,n=2");
+  await store.create("--quorum", "read-optimized,n=2", "--storage", "copies");
   expect(await store.superNodeDirectories()).toEqual(USUAL);
   const retire = async (disk: number, expected: string[]): Promise<void> => {
     await machine.ok(["drain", await store.nodeOn(disk)]);

@@ -23,8 +23,8 @@ for (const [disks, code] of [
       const names = await Promise.all(pair.map((disk) => store.nodeOn(disk)));
       await store.takeAway(...pair);
       for (const disk of pair) await store.insertNew(disk);
-      await machine.ok(["replace", ...names, "--accept-loss"]);
-      await store.untilWhole(3);
+      await machine.ok(["replace", ...names]);
+      await store.untilWhole(disks === 4 ? 3 : 5);
       await objects.putSome(machine);
       await store.expectReadable();
       await machine.ok(["storage", "set", code, "--until-done"]);
@@ -39,7 +39,7 @@ for (const [disks, code] of [
     const name = await store.nodeOn(disks);
     const { exit, stderr } = await machine.run(["drain", name]);
     const [, words = ""] = /first run: qdfs (.*)/.exec(stderr) ?? [];
-    expect([exit === 0, words]).toEqual([false, `storage set ${disks === 4 ? "copies" : "2+2"}`]);
+    expect([exit === 0, words]).toEqual([false, `storage set ${disks === 4 ? `auto --without ${name}` : "3+2"}`]);
     await machine.ok(words.split(" "));
     await machine.ok(["drain", name]);
     await machine.ok(["remove", name]);
@@ -61,8 +61,8 @@ test.if(WITH_MACHINES)(
     const objects = new StoredObjects();
     await objects.putSome(node4);
     const { stderr } = await node1.run(["retire", node4.name]);
-    expect(stderr).toContain("without node4, the erasure code does not fit");
-    await node1.ok(/first run: qdfs (.*)/.exec(stderr)?.[1].split(" ") ?? []);
+    expect(stderr).toContain("without node4, only 3 DataNodes would be left");
+    await node1.ok(/keep fewer copies: qdfs (.*)/.exec(stderr)?.[1].split(" ") ?? []);
     await node1.ok(["retire", node4.name]);
     await node4.crash();
     await objects.compare(node1);
@@ -78,7 +78,10 @@ test.if(WITH_MACHINES)("a store that grows keeps its code, and says which comman
   store.list = all;
   await (await store.boot()).says("run: qdfs storage set 4+2");
   expect(await store.machine.rows(["storage"])).toMatchObject([{ code: "2+2" }]);
-  expect(await store.machine.rows(["storage", "set", "auto"])).toMatchObject([{ to: { code: "4+2", directShards: true } }]);
+  expect(await store.machine.rows(["storage", "set", "auto"])).toMatchObject([
+    { to: { code: "4+2", directShards: true }, quorum: { from: { n: 4 }, to: { n: 5 } } },
+  ]);
+  await store.untilWhole(5);
 });
 
 test.if(WITH_MACHINES)("snapshots of one disk after another keep earlier files, and the doctor names broken ones", async () => {

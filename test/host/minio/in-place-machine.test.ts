@@ -43,7 +43,7 @@ test.if(LONG && process.platform === "linux")(
     {
       await using server = await start();
       await server.ready;
-      expect((await ask("status")).quorum.n).toBe(4);
+      expect((await ask("status")).quorum.n).toBe(6);
       expect(await ask("storage")).toMatchObject({ code: "3+3", directShards: true });
       expect(await statusOf(server, "DELETE", "photos/small")).toBe(204);
       expect(roots.map(hashesIn)).toEqual(originals);
@@ -51,7 +51,7 @@ test.if(LONG && process.platform === "linux")(
     {
       await using server = await start("--remove-minio");
       await server.says("--remove-minio deleted 2 objects");
-      expect((await ask("status")).quorum.n).toBe(4);
+      expect((await ask("status")).quorum.n).toBe(6);
       for (const root of roots) expect(Object.keys(hashesIn(root))).toEqual([".minio.sys/format.json"]);
     }
     rmSync(roots[0], { recursive: true });

@@ -7,14 +7,14 @@ import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { openTakeover, planMove, removeMinioFiles } from "../../../src/cli/machines/minio-drives.ts";
 import { localizeSingleHost } from "../../../src/cli/machines/single-host.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
-import { parseQuorumSpec } from "../../../src/core/cluster/quorum/quorum-spec.ts";
+import { formatQuorumSpec, parseQuorumSpec } from "../../../src/core/cluster/quorum/quorum-spec.ts";
 import { FREE_BYTES_MIN, KIB, MIB } from "../../../src/core/limits.ts";
 import { NodeState } from "../../../src/core/wire/generated/messages.ts";
 import { formatOrigin, UPLOAD } from "../../../src/frontends/s3-protocol/attributes.ts";
 import { Move } from "../../../src/host/minio/migration.ts";
 import { readMoveRecord, writeMoveRecord } from "../../../src/host/minio/migration-record.ts";
 import { Pace } from "../../../src/host/minio/pace.ts";
-import { describeLowerTolerance } from "../../../src/host/minio/parity.ts";
+import { describeLowerTolerance, describeSaferLayout, matchMinio } from "../../../src/host/minio/parity.ts";
 import { MoveProgress } from "../../../src/host/minio/progress.ts";
 import { findAwaitedRedundancy } from "../../../src/host/minio/readiness.ts";
 import { SpaceEstimate } from "../../../src/host/minio/room.ts";
@@ -209,38 +209,49 @@ test("no store begins on objects without .minio.sys, but an existing store or a 
 });
 
 test.each([
-  ["1+1", undefined, "n=3", ["0+0 undefined"]],
-  ["2+1", undefined, "n=3", ["2+1 true"]],
-  ["4+2", undefined, "n=3", ["4+2 true"]],
-  ["3+3", undefined, "majority,n=4", ["3+3 true"]],
-  ["5+5", undefined, "majority,n=5", ["6+4 true"]],
-  ["3+3", { k: 4, m: 2, directShards: true }, "n=3", ["4+2 true"]],
-  ["3+3", { k: 4, m: 2, directShards: false }, "n=3", ["4+2 false"]],
+  ["1+1", undefined, "read-optimized,n=2", ["0+0 undefined"]],
+  ["2+1", undefined, "majority,n=3", ["2+1 true"]],
+  ["5+1", undefined, "majority,n=3", ["5+1 true"]],
+  ["2+2", undefined, "n=4,w=3,r=2", ["2+2 true"]],
+  ["4+2", undefined, "majority,n=5", ["4+2 true"]],
+  ["3+3", undefined, "n=6,w=4,r=3", ["3+3 true"]],
+  ["5+5", undefined, "majority,n=9", ["6+4 true"]],
+  ["3+3", { k: 4, m: 2, directShards: true }, "majority,n=5", ["4+2 true"]],
+  ["3+3", { k: 4, m: 2, directShards: false }, "majority,n=5", ["4+2 false"]],
 ])(
   "MinIO's %s with the flags %j gets the quorum %s, and the codes and direct shards %j",
   async (code, storage, quorum, steps) => {
     const { roots } = createDrives(...code.split("+").map(Number));
-    const plan = planMove(roots, { quorum: "n=3", storage }, false, output);
+    const plan = planMove(roots, { storage }, output);
     const set = [];
     const client = {
       status: async () => ({ nodes: [] }),
-      refreshMap: async () => ({ policy: parseQuorumSpec(plan.quorum) }),
+      refreshMap: async () => ({ policy: plan.quorum }),
       setStorage: async ({ k, m, directShards }) => set.push(`${k}+${m} ${directShards}`),
     };
     const hooks = plan.hooksFor(started(), async () => {});
     await hooks.prepare(client, true);
     await hooks.finish(client);
-    expect([plan.quorum, set]).toEqual([quorum, steps]);
+    expect([formatQuorumSpec(plan.quorum), set]).toEqual([quorum, steps]);
   },
 );
 
 test("a copy that is much larger than MinIO's data needs an explicit choice", () => {
   const { roots } = createDrives();
   const check = (hasFlag: boolean, finalBytes: number, minioBytes: number) => () =>
-    planMove(roots, { quorum: "n=3" }, hasFlag, output).hooksFor(started()).checkSize({ finalBytes, peakBytes: 0 }, minioBytes);
+    planMove(roots, { quorum: hasFlag ? parseQuorumSpec("n=3") : undefined }, output)
+      .hooksFor(started())
+      .checkSize({ finalBytes, peakBytes: 0 }, minioBytes);
   expect(refusalOf(check(false, 16e9, 10e9))).toBe("WRONG_STATE");
   for (const harmless of [check(true, 16e9, 10e9), check(false, 15e9, 10e9), check(false, 3e6, 1e6)])
     expect(harmless).not.toThrow();
+});
+
+test("a move that keeps a lower parity says what the default would cost", () => {
+  expect(describeSaferLayout(matchMinio({ k: 5, m: 1 }, 6), 6)).toMatch(
+    /1 drive may fail.* 2 may.* 1\.5 times their size instead of 1\.2$/,
+  );
+  expect(describeSaferLayout(matchMinio({ k: 4, m: 2 }, 6), 6)).toBeUndefined();
 });
 
 test("the move says where it tolerates fewer failed drives than MinIO", () => {

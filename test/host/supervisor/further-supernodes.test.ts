@@ -4,7 +4,16 @@ import { NodeState, Standing } from "../../../src/core/wire/generated/messages.t
 import { planFurther } from "../../../src/host/supervisor/machines/further-plan.ts";
 
 /** Four disks. `on` has the disk of each further member, by the offset of its port. */
-function plan({ on = { 1: 2, 2: 3 }, away = [], emptied = [], standings = {}, first = 1, wanted = 3, isRecorded = true }) {
+function plan({
+  on = { 1: 2, 2: 3 },
+  away = [],
+  emptied = [],
+  standings = {},
+  first = 1,
+  wanted = 3,
+  isRecorded = true,
+  others,
+}) {
   const identity = (diskId) => ({ diskId, clusterId: "c" });
   const directories = [1, 2, 3, 4]
     .filter((disk) => !away.includes(disk))
@@ -17,6 +26,7 @@ function plan({ on = { 1: 2, 2: 3 }, away = [], emptied = [], standings = {}, fi
       })),
     }));
   const members = [0, ...Object.keys(on).map(Number)].map((at) => ({ number: at + 1, diskId: `s${at}`, address: `h:700${at}` }));
+  members.push(...(others ?? []).map((host, at) => ({ number: 10 + at, diskId: host, address: `${host}:7000` })));
   const stateOf = (disk) => (away.includes(disk) ? NodeState.DOWN : NodeState.UP);
   const nodes = [1, 2, 3, 4].map((disk) => ({ diskId: `d${disk}`, standing: standings[disk], state: stateOf(disk) }));
   const furtherOn = Object.fromEntries(Object.entries(isRecorded ? on : {}).map(([at, disk]) => [at, `d${disk}`]));
@@ -24,6 +34,7 @@ function plan({ on = { 1: 2, 2: 3 }, away = [], emptied = [], standings = {}, fi
     map: { members, nodes, supernodes: members.map(({ address }) => address) },
     machine: { name: "h", port: 7000 },
     wanted,
+    isOneOfSeveral: others !== undefined,
     record: { superNodeIn: `/${first}`, furtherOn },
     directories,
     serving: directories,
@@ -48,6 +59,14 @@ test.each([
   ["only one is wanted", { wanted: 1 }, ["sn-2 leaves", "sn-3 leaves"]],
   ["only one is wanted, but the first is away", { wanted: 1, away: [1] }, []],
   ["they were started by hand", { wanted: 1, emptied: [2, 3], isRecorded: false }, []],
+  ["three machines have one", { on: {}, wanted: 2, others: ["x", "y"] }, ["7001 joins on /2"]],
+  ["only two machines have one", { on: {}, wanted: 2, others: ["x"] }, []],
+  ["five machines have one", { on: {}, wanted: 2, others: ["w", "x", "y", "z"] }, []],
+  [
+    "the machine replaces one that had two",
+    { on: { 1: 9 }, wanted: 2, others: ["x", "y", "z"], isRecorded: false },
+    ["7001 joins on /2"],
+  ],
 ])("the plan for the further SuperNodes when %s", (_, world, steps) => {
   expect(plan(world)).toEqual(steps);
 });

@@ -13,7 +13,7 @@ import { Standing } from "../../../src/core/wire/generated/messages.ts";
 import { inspectDirectory, visitDirectory } from "../../../src/host/supervisor/machines/directories.ts";
 import { assignSlots, displacedBy, incompleteMachines, needsSuperNode } from "../../../src/host/supervisor/machines/disk-plan.ts";
 import { Disks } from "../../../src/host/supervisor/machines/disks.ts";
-import { findOwnMachine, parseMachineList } from "../../../src/host/supervisor/machines/machine-list.ts";
+import { findOwnMachine, parseMachineList, superNodePlaces } from "../../../src/host/supervisor/machines/machine-list.ts";
 import { askMachine, serveMachinePort } from "../../../src/host/supervisor/machines/machine-port.ts";
 import { readMachineRecord, writeMachineRecord } from "../../../src/host/supervisor/machines/machine-record.ts";
 import { MachineState } from "../../../src/host/supervisor/machines/machine-state.ts";
@@ -344,12 +344,33 @@ describe("an empty directory", () => {
 
   test("gets a SuperNode only on the first three of at least three machines", () => {
     const needs = (list, name, ...has) =>
-      needsSuperNode({ members: members(...has) }, parseMachineList([list]), { name, port: 7000 });
+      needsSuperNode({ members: members(...has), policy: {} }, parseMachineList([list]), { name, port: 7000 });
     expect(needs("http://n{1...4}/d", "n3", "n1")).toBe(true);
     expect(needs("http://n{1...4}/d", "n4", "n1")).toBe(false);
     expect(needs("http://n{1...2}/d", "n2", "n1")).toBe(false);
     expect(needs("http://n{0...3}/d", "n0", "n1", "n2", "n3")).toBe(false);
     expect(needs("http://n{0...3}/d", "n3", "n1", "n2", "n3")).toBe(true);
+  });
+
+  test("gets one of five SuperNodes only if the map asks for them, and no machine gets more than two", () => {
+    const needs = (supernodes, name, ...has) =>
+      needsSuperNode({ members: members(...has), policy: { supernodes } }, parseMachineList(["http://n{1...6}/d"]), {
+        name,
+        port: 7000,
+      });
+    expect([needs(5, "n5", "n1", "n2", "n3"), needs(3, "n5", "n1", "n2", "n3"), needs(5, "n6", "n1", "n2", "n3")]).toEqual([
+      true,
+      false,
+      false,
+    ]);
+    const places = (...words) =>
+      superNodePlaces(parseMachineList(words), 5)
+        .map(({ name }) => name)
+        .join("");
+    expect(places("http://{a...c}/d{1...4}")).toBe("abcab");
+    expect(places("http://{a...c}/d", "http://d/d{1...3}")).toBe("abcdd");
+    expect(places("http://a/d{1...4}", "http://{b...c}/d")).toBe("abc");
+    expect(places("http://{a...b}/d{1...4}")).toBe("a");
   });
 
   test("makes its machine incomplete until it has joined", () => {

@@ -59,6 +59,9 @@ class QuorumSetCommand extends ClientCommand {
 
       The command waits, and reports the progress on stderr. If you interrupt it, the change continues, even if servers fail. A
       second \`set\` replaces the first one at any time. To undo a change, set the previous quorum again.
+
+      \`qdfs storage set auto\` leaves a quorum alone that you have set. With --source, the SPEC none changes nothing, and records
+      that the source declares no quorum.
     `,
     examples: [
       ["Show what a change to five replicas would take", "$0 quorum set n=5,w=3,r=3 --dry-run"],
@@ -81,6 +84,12 @@ class QuorumSetCommand extends ClientCommand {
   override async run(output: Output): Promise<Exit> {
     const source = parseSourceFlag(this.source);
     if (source !== undefined && this.dryRun) throw new QdfsError("BAD_USAGE", "--source cannot be combined with --dry-run");
+    if (source !== undefined && this.spec === "none") {
+      const { recordNoQuorum } = await import("../../../host/provisioning/redundancy.ts");
+      const runtime = (await import("../../../adapters/runtime/runtime.ts")).realRuntime("quiet");
+      output.row({ recorded: await this.withClient((client) => recordNoQuorum({ client, runtime, source, log: output })) });
+      return Exit.DONE;
+    }
     const complete = omitsReplicas(this.spec) ? undefined : parseQuorumSpec(this.spec);
     await this.withClient(async (client) => {
       const wanted = complete ?? parseQuorumSpec(this.spec, (await client.status({ eventual: true })).policy.n);

@@ -14,11 +14,13 @@ import { nodeName } from "../../../core/base/ids.ts";
 import { shellCommand } from "../../../core/base/shell.ts";
 import { andList } from "../../../core/base/text.ts";
 import { formatCopies, formatMany } from "../../../core/base/units.ts";
+import { AUTO_COMMAND } from "../../../core/cluster/capacity/protection-advice.ts";
 import type { ObservedMap } from "../../../core/cluster/health/health.ts";
 import { hostOf } from "../../../core/cluster/map/hosts.ts";
 import { deadOf, writesEverywhere } from "../../../core/cluster/map/standing.ts";
 import { superNodesOn } from "../../../core/cluster/membership/machines.ts";
-import { REPLICAS_DEFAULT } from "../../../core/cluster/quorum/quorum-spec.ts";
+import { isOwnersQuorum } from "../../../core/cluster/quorum/quorum-source.ts";
+import { formatQuorumSpec, REPLICAS_DEFAULT } from "../../../core/cluster/quorum/quorum-spec.ts";
 import { isListed } from "../../../core/doctor/launch.ts";
 import { formatOutlook } from "../../../core/views/cluster.ts";
 import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
@@ -108,10 +110,11 @@ export class RecoverCommand extends ClientCommand {
         output.row({ ...row, state: "recovered" }, "a SuperNode leads. `qdfs doctor` shows whether disks are left to replace");
         return Exit.DONE;
       }
-      const before = observations.map.policy.n;
-      if (n < before && before > REPLICAS_DEFAULT)
+      const { policy } = observations.map;
+      const restore = isOwnersQuorum(observations.map) ? shellCommand`qdfs quorum set ${formatQuorumSpec(policy)}` : AUTO_COMMAND;
+      if (n < policy.n && policy.n > REPLICAS_DEFAULT)
         output.notice(
-          shellCommand`the cluster does not return to ${String(before)} copies by itself. When the new disks have joined, run: qdfs quorum set majority,n=${String(before)}`,
+          `the cluster does not return to ${policy.n} copies by itself. When the new disks have joined, run: ${restore}`,
         );
       const short = plan.losingShards > 0 ? ". `qdfs doctor` names the large files that are lost" : "";
       output.row(

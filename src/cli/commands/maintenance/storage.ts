@@ -1,14 +1,18 @@
 import { Command, Option } from "clipanion";
-import { isSettled, stored } from "../../../client/admin/goals.ts";
+import { isSettled, quorumInForce, stored } from "../../../client/admin/goals.ts";
 import type { Client } from "../../../client/connect.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { nodeName } from "../../../core/base/ids.ts";
 import { formatDuration } from "../../../core/base/units.ts";
 import { codeCommand } from "../../../core/cluster/capacity/code-advice.ts";
+import { AUTO_COMMAND, formatGain, formatNoSpare } from "../../../core/cluster/capacity/protection-advice.ts";
 import { formatCode } from "../../../core/cluster/capacity/storage.ts";
 import { fittingCode, schemeOf } from "../../../core/cluster/capacity/storage-plan.ts";
 import { formatLagging, laggingNodes } from "../../../core/cluster/health/lagging.ts";
+import { parseNodesSelector } from "../../../core/cluster/membership/node-names.ts";
+import { formatQuorum } from "../../../core/cluster/quorum/quorum-spec.ts";
 import { statusTolerance } from "../../../core/register/tolerance.ts";
+import { formatRebalance } from "../../../core/views/cluster.ts";
 import { formatLayout } from "../../../core/views/layout.ts";
 import { layoutOf } from "../../../core/views/layout-figures.ts";
 import {
@@ -22,14 +26,21 @@ import {
 } from "../../../core/views/storage.ts";
 import type { SetStorageReply, SetStorageRequest } from "../../../core/wire/generated/messages.ts";
 import { shouldOfferDirectShards } from "../../../frontends/buckets/direct-shards-offer.ts";
+import type { LayoutWish } from "../../administration/automatic-layout.ts";
 import { newestMap } from "../../administration/newest-map.ts";
 import { checkRoomForStorage } from "../../administration/room-check.ts";
-import { chooseProtection, STORAGE_PROGRESS, setStorage, withDirectShards } from "../../administration/storage.ts";
-import { waitFor } from "../../administration/wait.ts";
+import { STORAGE_PROGRESS, setStorage, withDirectShards } from "../../administration/storage.ts";
+import { type Progress, waitFor } from "../../administration/wait.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { storageOf, storageOptions } from "../../flags/storage-flags.ts";
 import type { Output } from "../../output/output.ts";
 import type { CommandGroup } from "../../parsing/verb.ts";
+import { adviseIfInterrupted } from "../../process/signals.ts";
+
+const LAYOUT_PROGRESS: Progress = {
+  lines: ({ rebalance }) => (rebalance === null ? [] : formatRebalance(rebalance)),
+  shownBy: "qdfs status",
+};
 
 function untilDoneFlag() {
   return Option.Boolean("--until-done", false, { description: "wait until all files are stored with the configured scheme" });
@@ -72,6 +83,7 @@ class StorageShowCommand extends ClientCommand {
     const isShort = tolerance.disksForOlderData < scheme.survivesDisks || lagging.length > 0;
     const exception = tolerance.disks.loss < scheme.survivesDisks ? ", except for the latest writes" : "";
     const condition = sharesDisks ? " if each DataNode has its own disk" : " only once all disks are up and have their data";
+    const gain = formatGain(map, status);
     const words = [
       `${formatScheme(scheme)}${isShort ? condition : exception}`,
       ...(scheme.k === 0 ? [] : formatDropTime(scheme)),
@@ -80,6 +92,8 @@ class StorageShowCommand extends ClientCommand {
       ...(lagging.length === 0 ? [] : [formatLagging(status)]),
       ...formatWaitingCopies(scheme, status.storage),
       ...formatLayout(layout, { code: map.storage, offersDirectShards, tolerance }),
+      ...[formatNoSpare(map) ?? []].flat(),
+      ...(gain === undefined ? [] : [`${gain}. To see what that costs, run: ${AUTO_COMMAND} --dry-run`]),
       ...(fitting && (layout === undefined || sharesDisks)
         ? [`${formatCode(fitting)} would fit this cluster: ${codeCommand(fitting, "--dry-run")}`]
         : []),
@@ -104,10 +118,14 @@ class StorageSetCommand extends ClientCommand {
 
       CODE is copies, or an erasure code K+M: each chunk is split into K data shards, M parity shards are added, and each shard is
       stored on a different DataNode. Any K shards are enough to read the chunk. 4+2 takes half the space of three copies, and
-      needs six DataNodes. 2+2 needs four, and 2+1 needs three. The CODE auto stands for what a new store on these disks gets.
+      needs six DataNodes. 2+2 needs four, and 2+1 needs three.
+
+      The CODE auto stands for the whole layout that a new store on these disks gets: the code, the quorum and the SuperNodes. A
+      quorum that you have chosen stays, and so does any parity above the default. The change is refused if the result would not
+      fit on the disks. If the command is interrupted, run it again.
 
       The command first shows how much space the code saves, and which failures it survives. A code is refused if too many
-      shards would share a host or a zone. A code that survives fewer disk failures than copies do, or fewer than M, needs
+      shards would share a host or a zone. A code that survives fewer disk failures than three copies do, or fewer than M, needs
       --accept-risk. A change back to copies is refused if there is not enough space.
 
       A new code has direct shards: clients encode large files themselves and write no copies. With --no-direct-shards, they
@@ -120,6 +138,7 @@ class StorageSetCommand extends ClientCommand {
     examples: [
       ["Show what a code would save and survive", "$0 storage set 4+2 --dry-run"],
       ["Use half the space, with six DataNodes or more", "$0 storage set 4+2"],
+      ["Show what the layout of a new store would cost and survive", "$0 storage set auto --dry-run"],
       ["Return to copies, and wait for the conversion", "$0 storage set copies --until-done"],
     ],
   });
@@ -130,6 +149,9 @@ class StorageSetCommand extends ClientCommand {
   readonly acceptRisk = storageOptions.acceptRisk();
   readonly dropCopiesAfter = storageOptions.dropCopiesAfter();
   readonly directShards = storageOptions.directShards();
+  readonly without = Option.String("--without", {
+    description: "NODES with auto, choose the layout for the disks that stay when these DataNodes leave, as in dn-3,dn-4",
+  });
   readonly untilDone = untilDoneFlag();
 
   protected override readonly mutates = true;
@@ -139,16 +161,42 @@ class StorageSetCommand extends ClientCommand {
     if (this.dryRun && this.untilDone)
       throw new QdfsError("BAD_USAGE", "--dry-run changes nothing to wait for: leave out --until-done");
     const typed = this.words.join(" ");
-    const given = typed === "auto" ? undefined : storageOf(typed, this);
+    if (typed === "auto") {
+      const leaving = this.without?.split(",").map(parseNodesSelector) ?? [];
+      await this.withClient((client) => this.#setAutomatic(output, client, (map) => leaving.flatMap((select) => select(map))));
+      return Exit.DONE;
+    }
+    if (this.without !== undefined) throw new QdfsError("BAD_USAGE", "--without is only for `qdfs storage set auto`");
+    const given = storageOf(typed, this);
     await this.withClient(async (client) => {
-      const wanted = await withDirectShards(
-        client,
-        given ?? storageOf(formatCode((await chooseProtection(client, { quorum: client.map.policy })).code), this),
-      );
+      const wanted = await withDirectShards(client, given);
       await checkRoomForStorage(client, output, wanted);
       await (this.dryRun ? this.#plan(output, client, wanted) : this.#set(output, client, wanted));
     });
     return Exit.DONE;
+  }
+
+  async #setAutomatic(output: Output, client: Client, without: LayoutWish["without"]): Promise<void> {
+    const { applyAutomaticLayout, planAutomaticLayout } = await import("../../administration/automatic-layout.ts");
+    const startedMs = performance.now();
+    const layout = await planAutomaticLayout(client, output, {
+      without,
+      requestFor: (code) => storageOf(formatCode(code), this),
+    });
+    const { reply, lines, quorum, storage } = layout;
+    const fields = { ...rowOf(reply), ...layout.fields, dryRun: this.dryRun };
+    const risk = reply.risk === "" ? [] : [`needs --accept-risk: ${reply.risk}`];
+    if (this.dryRun) return output.row({ ...fields, settled: false }, [...lines, ...risk].join("\n"));
+    output.notice(lines.join("\n"));
+    adviseIfInterrupted("the layout may be set only in part; run the same command again");
+    await applyAutomaticLayout(client, layout);
+    const what = `${formatCode(storage)} with the quorum ${formatQuorum(quorum)}`;
+    if (!this.untilDone)
+      return output.row({ ...fields, settled: false }, `the storage is set to ${what}; \`qdfs status\` shows the progress`);
+    await waitFor(client, output, quorumInForce(quorum), LAYOUT_PROGRESS);
+    await waitFor(client, output, stored(storage), STORAGE_PROGRESS);
+    const elapsedMs = Math.round(performance.now() - startedMs);
+    output.row({ ...fields, settled: true, elapsedMs }, `everything is stored as ${what} after ${formatDuration(elapsedMs)}`);
   }
 
   async #plan(output: Output, client: Client, wanted: SetStorageRequest): Promise<void> {

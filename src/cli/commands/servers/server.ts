@@ -56,12 +56,12 @@ export class MinioServerCommand extends UpCommand {
       machine. A new cluster answers 503 until all machines have joined. To add disks or machines, extend the list and restart.
       On these machines, root and the owner of the directories need no token. See docs/start/cluster.md.
 
-      A new store takes the erasure code 2+2 from four disks, and 4+2 from six, if that survives any two disks and gives more
-      space than copies. --storage overrides that. See docs/operations/scaling.md#erasure-coding.
+      A new store with four disks or more reads everything without any two of them, and with five or more it also writes. Its
+      quorum, its erasure code and its SuperNodes follow from that number, which MINIO_STORAGE_CLASS_STANDARD=EC:m changes.
+      --quorum and --storage override it, and either alone gets a matching other half. See docs/operations/scaling.md#the-default.
 
-      A new store on a single machine runs a SuperNode on each of up to three disks, so that it serves without any one of them.
-      With five copies, which MINIO_STORAGE_CLASS_STANDARD=EC:4 also asks for, it runs five, and serves without any two disks.
-      --supernodes changes the number for an existing store, and the store remembers it.
+      A new store runs a SuperNode on each of up to three disks, and on five if it keeps five copies or more. On a single machine,
+      --supernodes changes the number, and the store remembers it.
 
       The root key comes from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD. Without them, the last one stays, and the first start
       generates one. It is printed only on a terminal, and otherwise goes to a private file. Buckets come from

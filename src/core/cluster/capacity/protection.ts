@@ -7,10 +7,12 @@
 import { sumBy } from "../../base/arithmetic.ts";
 import { formatMany } from "../../base/units.ts";
 import { PARITY_SHARDS_MAX } from "../../limits.ts";
-import { type Node, NodeState } from "../../wire/generated/messages.ts";
+import { type ClusterMap, type Launch, type Node, NodeState } from "../../wire/generated/messages.ts";
 import { isCode } from "../../wire/stripe.ts";
 import { countHosts, hostOf } from "../map/placement.ts";
+import { placeable } from "../map/standing.ts";
 import { superNodesFor } from "../map/supernodes.ts";
+import { isOwnersQuorum } from "../quorum/quorum-source.ts";
 import { parseQuorumSpec, type QuorumSpec, quorumName, REPLICAS_DEFAULT } from "../quorum/quorum-spec.ts";
 import { promisedCopies, whyCodeDoesNotFit } from "./domains.ts";
 import type { Code } from "./storage.ts";
@@ -43,6 +45,9 @@ export interface ProtectionWish {
   readonly code?: Code | undefined;
 }
 
+/** A map, and how its servers were started if that is known. */
+export type LaunchedMap = ClusterMap & { readonly launch?: Launch | undefined };
+
 export interface Protection {
   /** Without how many disks everything is still read. */
   readonly failures: number;
@@ -55,7 +60,7 @@ export interface Protection {
 }
 
 /** Undefined: so few disks get copies. */
-export function defaultFailures(disks: number): number | undefined {
+function defaultFailures(disks: number): number | undefined {
   return DEFAULT_FAILURES.findLast(({ fromDisks }) => disks >= fromDisks)?.failures;
 }
 
@@ -71,12 +76,24 @@ export function planProtection(disks: readonly Disk[], wish: ProtectionWish = {}
   const parity = isDerived ? m : parityFor(quorum, wish.quorum && wish.failures);
   const codes = wish.code ? [wish.code].filter(isCode) : codesFor(nodes, quorum, parity);
   return {
-    failures: Math.min(quorum.n - quorum.r, codes[0]?.m ?? quorum.n),
+    failures: failuresOf(quorum, codes[0]),
     quorum,
     codes,
     superNodes: superNodesFor(quorum.n),
     obstacle: wish.quorum || m >= wanted ? undefined : obstacleTo(m + 1),
   };
+}
+
+/** Without how many disks this quorum and this code can read everything. */
+export function failuresOf({ n, r }: QuorumSpec, code: Code | null | undefined): number {
+  return Math.min(n - r, code?.k ? code.m : n);
+}
+
+/** What a running cluster keeps when it gets the layout of a new one: its owner's quorum, and any parity above the default. */
+export function automaticWish(map: LaunchedMap): ProtectionWish {
+  const parity = map.storage?.m ?? 0;
+  const isHigher = parity > (defaultFailures(placeable(map).length) ?? PARITY_OF_COPIES);
+  return { failures: isHigher ? parity : undefined, quorum: isOwnersQuorum(map) ? map.policy : undefined };
 }
 
 /** The DataNodes that these disks would have. */
@@ -126,7 +143,7 @@ function findObstacle(disks: readonly Disk[], nodes: readonly Node[], m: number,
 }
 
 /** Whether one of three or more zones or machines would get so many replicas that the others lack a quorum. */
-function findIndispensable(nodes: readonly Node[], { n, w, r }: QuorumSpec): "zone" | "machine" | undefined {
+export function findIndispensable(nodes: readonly Node[], { n, w, r }: QuorumSpec): "zone" | "machine" | undefined {
   const spare = n - Math.max(w, r);
   const zones = [...Map.groupBy(nodes, ({ zone }) => zone).values()];
   const inZone = mostInOne(zones, n);

@@ -36,6 +36,13 @@ export function requireRoom(
   throw new QdfsError("STORAGE_FULL", `${why}. Nothing was changed`, { hint });
 }
 
+/** @throws QdfsError STORAGE_FULL if there is a shortage */
+export function requireRoomForLayout(shortages: readonly Shortage[]): void {
+  if (shortages.length === 0) return;
+  const why = `there is not enough room for the new layout: ${formatShortages(shortages)}`;
+  throw new QdfsError("STORAGE_FULL", `${why}. Nothing was changed`, { hint: `first ${MAKE_ROOM}` });
+}
+
 export function purgingWarning(shortages: readonly Shortage[]): RoomWarning | undefined {
   if (shortages.length === 0) return undefined;
   return { words: formatPurging(shortages), details: { willPurge: shortages.map(({ node }) => nodeName(node)) } };

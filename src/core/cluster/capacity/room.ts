@@ -7,7 +7,14 @@
 import { sumBy } from "../../base/arithmetic.ts";
 import { type NodeNumber, nodeName } from "../../base/ids.ts";
 import { formatSize } from "../../base/units.ts";
-import { type ClusterMap, NodeState, type NodeStatus, Standing } from "../../wire/generated/messages.ts";
+import {
+  type ClusterMap,
+  NodeState,
+  type NodeStatus,
+  type SetStorageReply,
+  Standing,
+  type StorageStatus,
+} from "../../wire/generated/messages.ts";
 import { NO_ADDRESS } from "../map/map.ts";
 import { replicasFor } from "../map/placement.ts";
 import { type Move, movesOf, withChangesEnded } from "../map/rebalance-plan.ts";
@@ -24,8 +31,9 @@ import {
   spareBytes,
 } from "./headroom.ts";
 import { withHolders } from "./holders.ts";
-import { isSameCode, shortestDropTimeMs } from "./storage.ts";
+import { formatCode, isSameCode, shortestDropTimeMs } from "./storage.ts";
 import { fileSystemOf } from "./total-space.ts";
+import { plannedReplicas } from "./weights.ts";
 
 export type DiskReport = Pick<
   NodeStatus,
@@ -146,6 +154,35 @@ export function growthByRecoding(map: ClusterMap, target: ClusterMap, chunkBytes
     const shardBytes = to ? (places(report) * partitionBytes) / to.k : 0;
     const keptBytes = to && (from || shortestDropTimeMs(to) === 0) ? 0 : copyBytes;
     return keptBytes + shardBytes - (from ? (report.shardBytes ?? 0) : copyBytes);
+  };
+}
+
+/**
+ * What the disks hold now, and once all data has the quorum and the code of `target`. `chunkBytes` is the size of all chunks, and
+ * `diskBytes` what they take now. Chunks that are too small for the code in force stay copies, as rows do.
+ */
+export function estimateLayout(
+  map: ClusterMap,
+  target: ClusterMap,
+  { nodes: reports, storage }: { readonly nodes: readonly DiskReport[]; readonly storage?: StorageStatus | null },
+  { chunkBytes = 0, diskBytes = 0 }: Pick<SetStorageReply, "chunkBytes" | "diskBytes">,
+): { readonly usedBytes: number; readonly neededBytes: number; readonly shortages: readonly Shortage[] } {
+  const known = reporting(map, reports);
+  const { copyBytes = 0, waitingBytes = 0 } = map.storage && storage?.current ? storage : {};
+  const smallBytes = Math.max(0, copyBytes / map.policy.n - waitingBytes);
+  const copiedBytes = Math.max(0, sumBy(known, logicalBytesOf) - diskBytes) / map.policy.n + smallBytes;
+  const largeBytes = Math.max(0, chunkBytes - smallBytes);
+  const replicas = counter(plannedReplicas(target).flat());
+  const places = target.storage ? counter(target.storage.holders) : replicas;
+  const isSame = target.policy.n === map.policy.n && formatCode(target.storage) === formatCode(map.storage);
+  const heldThen = (report: DiskReport): number =>
+    (replicas(report) * copiedBytes + (places(report) * largeBytes) / (target.storage?.k ?? 1)) / (map.partitions.length || 1);
+  const growth: Growth = (report) => (isSame ? 0 : heldThen(report) - logicalBytesOf(report));
+  const usedBytes = sumBy(known, (report) => report.usedBytes);
+  return {
+    usedBytes,
+    neededBytes: Math.round(usedBytes + sumBy(known, (report) => bytesOnDisk(report, growth(report)))),
+    shortages: exceeding(map, reports, growth, (report) => spareBytes(report, MOVE_HEADROOM)),
   };
 }
 

@@ -11,11 +11,12 @@ import { andList } from "../../base/text.ts";
 import { formatCopies, formatMany } from "../../base/units.ts";
 import { type ClusterMap, LeaveStep, type Node, NodeState, Standing } from "../../wire/generated/messages.ts";
 import { withoutAccount } from "../accounts.ts";
-import { requireCodeFits } from "../capacity/storage-plan.ts";
+import { formatFewerCopies, requireCodeFits } from "../capacity/storage-plan.ts";
 import { isReplica } from "../map/map.ts";
 import { begun, joiningIn, movesOf, redirectsOf } from "../map/rebalance-plan.ts";
 import { SALVAGE_RUNBOOK } from "../map/salvage.ts";
 import { deadOf, losesWrites, placeable, standingOf } from "../map/standing.ts";
+import { REPLICAS_DEFAULT } from "../quorum/quorum-spec.ts";
 
 /** A partition that changes because of the step, and the number of new copies. */
 export interface Transfer {
@@ -168,8 +169,11 @@ function requireEnough(map: ClusterMap, node: Node): void {
   const left = `only ${formatMany(up.length, "DataNode")} ${up.length === 1 ? "is" : "are"} left for ${formatCopies(n)}${why}`;
   const stopsWrites = node.state === NodeState.DOWN && up.length > 0 && up.length < map.policy.w;
   const without = stopsWrites ? ". To continue with fewer copies instead, see `qdfs recover --dry-run`" : "";
+  // A store with more than three copies has room to shrink. One with a DataNode that is down should first get that back.
+  const mayShrink = n > REPLICAS_DEFAULT && up.length >= REPLICAS_DEFAULT && up.length === staying.length;
+  const fewer = mayShrink ? `. Or, to keep fewer copies, first run: ${formatFewerCopies(map, [node.number], up.length)}` : "";
   throw new QdfsError("CLUSTER_WAITING", `without ${nodeName(node.number)}, ${left}. Start another one first`, {
-    hint: `\`qdfs doctor\` prints the command that adds or starts a DataNode in this store${without}`,
+    hint: `\`qdfs doctor\` prints the command that adds or starts a DataNode in this store${without || fewer}`,
     need: n,
     got: up.length,
   });

@@ -6,7 +6,7 @@ import { shellCommand } from "../../base/shell.ts";
 import { andList } from "../../base/text.ts";
 import { formatCopies, formatMany } from "../../base/units.ts";
 import { type ClusterMap, LeaveStep, type Node, NodeState, Standing } from "../../wire/generated/messages.ts";
-import { requireCodeFits } from "../capacity/storage-plan.ts";
+import { formatFewerCopies, requireCodeFits } from "../capacity/storage-plan.ts";
 import { salvageAdvice } from "../map/salvage.ts";
 import { deadOf, placeable } from "../map/standing.ts";
 import { hasSeveral, superNodesOf } from "../map/supernodes.ts";
@@ -38,10 +38,15 @@ export function planRetirement(map: ClusterMap, machine: string, isDead: boolean
   const staying = placeable(map).filter((node) => machineOf(node) !== machine).length;
   if (nodes.length > 0 && staying > 0 && staying < map.policy.n) {
     const left = `only ${formatMany(staying, "DataNode")} would be left for ${formatCopies(map.policy.n)}`;
+    const lowering = formatFewerCopies(
+      map,
+      nodes.map(({ number }) => number),
+      staying,
+    );
     const fewer =
       isDead && !hasSeveral(map) && 2 * staying <= map.policy.n
         ? "qdfs recover --accept-loss, which loses the writes that only the lost machine had"
-        : shellCommand`qdfs quorum set majority,n=${staying} ${isDead ? ["--no-wait"] : []}`;
+        : `${lowering}${isDead && lowering.startsWith("qdfs quorum") ? " --no-wait" : ""}`;
     const hint = `first add a machine or a disk to the list, or keep fewer copies: ${fewer}`;
     throw new QdfsError("CLUSTER_WAITING", `without ${machine}, ${left}. Nothing was changed`, {
       hint: salvageAdvice(map) ?? hint,

@@ -2662,7 +2662,7 @@ function writeGone(w: DirectWriter, m: Message): void {
   if (m.diskId != null) w.uint32(18).string(m.diskId);
 }
 function readPolicy(r: StrictReader, outer: number): Message {
-  const m: Message = { n: 0, w: 0, r: 0, name: "", chunkSizeBytes: 0, inlineLimitBytes: 0, keepVersions: 0, tombstoneGraceMs: 0, orphanAgeMs: 0, keepForMs: 0, autoPurge: false, keepFreePercent: 0, sinceMs: 0 };
+  const m: Message = { n: 0, w: 0, r: 0, name: "", chunkSizeBytes: 0, inlineLimitBytes: 0, keepVersions: 0, tombstoneGraceMs: 0, orphanAgeMs: 0, keepForMs: 0, autoPurge: false, keepFreePercent: 0, sinceMs: 0, source: 0, supernodes: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2679,6 +2679,8 @@ function readPolicy(r: StrictReader, outer: number): Message {
       case 320: m.autoPurge = r.bool(); break;
       case 328: m.keepFreePercent = r.uint32(); break;
       case 64: m.sinceMs = r.uint64(); break;
+      case 336: m.source = r.enum("QuorumSource", [0,1,2]); break;
+      case 344: m.supernodes = r.uint32(); break;
       default: r.skip(tag);
     }
   }
@@ -2699,6 +2701,8 @@ function writePolicy(w: DirectWriter, m: Message): void {
   if (m.keepForMs != null) w.uint32(256).uint64(m.keepForMs);
   if (m.autoPurge != null) w.uint32(320).bool(m.autoPurge);
   if (m.keepFreePercent != null) w.uint32(328).uint32(m.keepFreePercent);
+  if (m.source != null) w.uint32(336).int32(m.source);
+  if (m.supernodes != null) w.uint32(344).uint32(m.supernodes);
 }
 function readReplicaSet(r: StrictReader, outer: number): Message {
   const m: Message = { nodes: [], w: 0, r: 0, since: [] };
@@ -5231,7 +5235,7 @@ function writeQuorumShare(w: DirectWriter, m: Message): void {
   if (m.changing != null) w.uint32(40).bool(m.changing);
 }
 function readSetQuorumRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { n: 0, w: 0, r: 0, name: "", dryRun: false, ticket: "" };
+  const m: Message = { n: 0, w: 0, r: 0, name: "", dryRun: false, ticket: "", automatic: false, supernodes: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5241,6 +5245,8 @@ function readSetQuorumRequest(r: StrictReader, outer: number): Message {
       case 34: m.name = r.string(); break;
       case 40: m.dryRun = r.bool(); break;
       case 50: m.ticket = r.string(); break;
+      case 56: m.automatic = r.bool(); break;
+      case 64: m.supernodes = r.uint32(); break;
       default: r.skip(tag);
     }
   }
@@ -5254,6 +5260,8 @@ function writeSetQuorumRequest(w: DirectWriter, m: Message): void {
   if (m.name != null) w.uint32(34).string(m.name);
   if (m.dryRun != null) w.uint32(40).bool(m.dryRun);
   if (m.ticket != null) w.uint32(50).string(m.ticket);
+  if (m.automatic != null) w.uint32(56).bool(m.automatic);
+  if (m.supernodes != null) w.uint32(64).uint32(m.supernodes);
 }
 function readSetQuorumReply(r: StrictReader, outer: number): Message {
   const m: Message = { before: null, after: null, partitions: 0, placements: 0, files: 0, sizeBytes: 0, aboutMs: 0 };

@@ -12,9 +12,9 @@ import { formatCopies } from "../../../core/base/units.ts";
 import { ROOT_ACCOUNT } from "../../../core/cluster/accounts.ts";
 import { type DiskReport, formatPurging, purgingByMoves } from "../../../core/cluster/capacity/room.ts";
 import { NO_ADDRESS } from "../../../core/cluster/map/map.ts";
-import { isLeaderless } from "../../../core/cluster/map/supernodes.ts";
+import { isLeaderless, votersOf } from "../../../core/cluster/map/supernodes.ts";
 import { accountLabel } from "../../../core/cluster/membership/machines.ts";
-import { parseQuorumSpec } from "../../../core/cluster/quorum/quorum-spec.ts";
+import { formatQuorumSpec, parseQuorumSpec } from "../../../core/cluster/quorum/quorum-spec.ts";
 import { addedNodeNotices } from "../../../core/doctor/added-nodes.ts";
 import { HEARTBEAT_MS } from "../../../core/limits.ts";
 import type { ClusterMap, Node } from "../../../core/wire/generated/messages.ts";
@@ -27,7 +27,7 @@ import { askOthers, enrollMachine, withAddresses } from "./entering.ts";
 import { refuseIfGivenUp } from "./given-up.ts";
 import { goneDirectories, hasTakenOver, refuseIfLeft } from "./leaving-plan.ts";
 import { parseToken, predecessorAccounts, renameAccounts } from "./machine-accounts.ts";
-import { copiesFor, countDisks } from "./machine-list.ts";
+import { copiesFor, countDisks, superNodePlaces } from "./machine-list.ts";
 import type { MachineOptions } from "./machine-options.ts";
 import type { MachineServers } from "./machine-servers.ts";
 import { type MachineState, placesOf } from "./machine-state.ts";
@@ -68,6 +68,8 @@ export class ClusterTasks {
   #awaitedRounds = 0;
   /** The most SuperNodes that a new store has had, and since when. */
   #joined: { readonly count: number; readonly sinceMs: number } = { count: 0, sinceMs: 0 };
+  /** Whether this start has given the new store its quorum and its code. */
+  #hasLayout = false;
   #isStopped = false;
 
   constructor(options: MachineOptions, member: Member, machineKey: string, log: WaitingLog) {
@@ -203,12 +205,25 @@ export class ClusterTasks {
     this.#log.note("missing", isWaiting ? formatAwaited(what, missing, goneDirectories(map, state.directories)) : undefined);
     if (missing.length > 0 || this.#awaitsFurtherSuperNodes(map)) return;
     if (isGrowing) await this.#addCopies(state, client, map);
+    else await this.#markChosenQuorum(client, map);
     await this.#onComplete?.(client);
     this.#onComplete = undefined;
     await this.#reportGrownLayout();
     if (own !== list[0] || !state.record.isFounding) return;
-    await this.#options.onFounding(client);
+    if (!this.#hasLayout) {
+      await this.#options.onFounding(client);
+      this.#hasLayout = true;
+      this.#joined = { ...this.#joined, sinceMs: performance.now() };
+      if (list.length > 1) return; // the map may now ask the machines for more SuperNodes
+    }
     state.update({ isFounding: false });
+  }
+
+  /** Earlier releases did not record that --quorum is the owner's choice. */
+  async #markChosenQuorum(client: Client, { policy }: ClusterMap): Promise<void> {
+    const { quorum, isQuorumChosen } = this.#options;
+    if (!isQuorumChosen || policy.source || formatQuorumSpec(policy) !== quorum) return;
+    await client.setQuorum({ ...parseQuorumSpec(quorum), dryRun: false });
   }
 
   async #reportGrownLayout(): Promise<void> {
@@ -218,11 +233,18 @@ export class ClusterTasks {
   }
 
   /** A new store tolerates the loss of a disk from its first request on, unless a further SuperNode cannot start. */
-  #awaitsFurtherSuperNodes({ supernodes }: ClusterMap): boolean {
+  #awaitsFurtherSuperNodes(map: ClusterMap): boolean {
     const { state, servers } = this.#member;
+    const { supernodes, policy } = map;
+    const lacksVoters =
+      this.#hasLayout && (votersOf(map)[0]?.length ?? 0) < superNodePlaces(this.#options.list, policy.supernodes ?? 0).length;
     // They join one after the other, so the time limit applies to each of them.
     if (supernodes.length > this.#joined.count) this.#joined = { count: supernodes.length, sinceMs: performance.now() };
-    return state.record.isFounding && servers.further.isChanging && performance.now() - this.#joined.sinceMs < FURTHER_MS;
+    return (
+      state.record.isFounding &&
+      (servers.further.isChanging || lacksVoters) &&
+      performance.now() - this.#joined.sinceMs < FURTHER_MS
+    );
   }
 
   async #tendAccounts(client: Client, map: ClusterMap): Promise<void> {
@@ -243,11 +265,11 @@ export class ClusterTasks {
   }
 
   async #addCopies(state: MachineState, client: Client, map: ClusterMap): Promise<void> {
-    const { list, quorum, say } = this.#options;
+    const { list, quorum, isQuorumChosen, say } = this.#options;
     const wanted = parseQuorumSpec(quorum);
     if (map.policy.n < wanted.n) {
       const purging = purgingByMoves(map, { ...map, policy: { ...map.policy, ...wanted } }, await diskReports(client));
-      await client.setQuorum({ ...wanted, dryRun: false });
+      await client.setQuorum({ ...wanted, automatic: !isQuorumChosen, dryRun: false });
       say(`the cluster now makes ${formatCopies(wanted.n)} of every file. \`qdfs status\` shows the progress`);
       if (purging.length > 0) say(formatPurging(purging));
     }

@@ -23,7 +23,7 @@ import { type MachineRecord, readMachineRecord, writeMachineRecord } from "./mac
 /** The system errors that come from a disk or its driver, and not from a mistake in the command. */
 const DISK_ERRORS: readonly string[] = ["EIO", "ENXIO", "ENODEV", "ENOTCONN", "ECONNABORTED", "ESTALE", "EUCLEAN", "EBADMSG"];
 
-/** How far the ports of a single machine's further SuperNodes are above --port. */
+/** How far the ports of a machine's further SuperNodes are above --port. */
 export const FURTHER_OFFSETS: readonly number[] = [1, 2, 3, 4];
 
 /** The data directory of one server. */

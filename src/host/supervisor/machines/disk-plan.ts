@@ -1,11 +1,19 @@
 /** Decides which ports the DataNodes of a machine get, and whether its empty directories may join the cluster. Pure. */
 import { dirname } from "node:path";
 import { formatAddress } from "../../../core/base/units.ts";
-import { superNodesOf, votersOf } from "../../../core/cluster/map/supernodes.ts";
+import { hostOf } from "../../../core/cluster/map/hosts.ts";
+import { SUPERNODES_MAX, superNodesOf, votersOf } from "../../../core/cluster/map/supernodes.ts";
 import { holdsAddress } from "../../../core/cluster/membership/replacement.ts";
 import type { ClusterMap, Node } from "../../../core/wire/generated/messages.ts";
 import { MACHINE_PORT_OFFSET } from "../machine-route.ts";
-import { DIRECTORIES_MAX, type MachineList, REDUNDANCY, superNodeMachines, tooManyDirectories } from "./machine-list.ts";
+import {
+  DIRECTORIES_MAX,
+  type MachineList,
+  REDUNDANCY,
+  superNodeMachines,
+  superNodePlaces,
+  tooManyDirectories,
+} from "./machine-list.ts";
 import type { MachineRecord } from "./machine-record.ts";
 
 const SLOTS = Array.from({ length: DIRECTORIES_MAX }, (_, slot) => slot);
@@ -91,7 +99,16 @@ export function displacedBy({ nodes }: ClusterMap, address: string, diskId: stri
 export function needsSuperNode(map: ClusterMap, list: MachineList, { name, port }: MachineAddress): boolean {
   const members = superNodesOf(map);
   if (members.some(({ address }) => address === formatAddress(name, port))) return members.length > 1;
-  return list.length >= REDUNDANCY && members.length < REDUNDANCY && superNodeMachines(list).some((one) => one.name === name);
+  if (list.length < REDUNDANCY) return false;
+  if (!hasSpreadSuperNodes(map) && members.length < SUPERNODES_MAX)
+    return superNodeMachines(list).some((one) => one.name === name);
+  const places = superNodePlaces(list, map.policy.supernodes ?? 0);
+  return members.length < places.length && places.some((one) => one.name === name);
+}
+
+/** Whether three machines have a SuperNode. Only then do further ones join, so that no machine gets a majority of the votes. */
+export function hasSpreadSuperNodes(map: ClusterMap): boolean {
+  return new Set(superNodesOf(map).map(({ address }) => hostOf(address))).size >= REDUNDANCY;
 }
 
 /** The machines of which fewer disks have joined than the list has. */

@@ -1,11 +1,12 @@
 /**
- * Decides where the further SuperNodes of a single machine belong. The first SuperNode listens on --port, and each further one on
- * the next port and another disk. A member is removed only because of a command, never because its disk is away. Pure.
+ * Decides where the further SuperNodes of a machine belong. The first SuperNode listens on --port, and each further one on the
+ * next port and another disk. A member is removed only because of a command, never because its disk is away. Pure.
  */
 import { formatAddress } from "../../../core/base/units.ts";
+import { SUPERNODES_MAX } from "../../../core/cluster/map/supernodes.ts";
 import type { ClusterMap, SuperNodeMember } from "../../../core/wire/generated/messages.ts";
 import { type Directory, FURTHER_OFFSETS, isMember, type ServerDirectory } from "./directories.ts";
-import type { MachineAddress } from "./disk-plan.ts";
+import { hasSpreadSuperNodes, type MachineAddress } from "./disk-plan.ts";
 import { isLeaving, isLeavingDisk } from "./leaving-plan.ts";
 import type { MachineRecord } from "./machine-record.ts";
 
@@ -15,6 +16,8 @@ export interface FurtherFacts {
   readonly machine: MachineAddress;
   /** How many SuperNodes the machine should run, including the first. */
   readonly wanted: number;
+  /** Whether the list has other machines. */
+  readonly isOneOfSeveral: boolean;
   readonly record: Pick<MachineRecord, "superNodeIn" | "furtherOn">;
   readonly directories: readonly Directory[];
   /** The directories whose DataNodes serve, in the order of the list. */
@@ -49,9 +52,17 @@ export function planFurther(facts: FurtherFacts): readonly FurtherStep[] {
   });
 }
 
-function planNewcomer({ map, machine, wanted, record, serving }: FurtherFacts, portOffset: number): FurtherStep | undefined {
+function planNewcomer(facts: FurtherFacts, portOffset: number): FurtherStep | undefined {
+  const { map, isOneOfSeveral } = facts;
+  const isNeeded = !isOneOfSeveral || (hasSpreadSuperNodes(map) && map.supernodes.length < SUPERNODES_MAX);
+  return isNeeded ? planJoin(facts, portOffset) : undefined;
+}
+
+function planJoin(facts: FurtherFacts, portOffset: number): FurtherStep | undefined {
+  const { map, machine, wanted, record, serving, isOneOfSeveral, isFirstServing } = facts;
   // If the first SuperNode was removed, its successor gets the next free disk.
   if (portOffset >= wanted || !map.supernodes.includes(formatAddress(machine.name, machine.port))) return undefined;
+  if (isOneOfSeveral && !isFirstServing) return undefined;
   const home = serving.find((one) => one.path !== record.superNodeIn && !isLeaving(map, one) && !hasFurtherMember(map, one));
   return home && { step: "join", portOffset, home };
 }
@@ -60,7 +71,8 @@ function planMember(facts: FurtherFacts, portOffset: number, { number, diskId }:
   const { map, wanted, record, directories, serving, isFirstServing } = facts;
   const holder = directories.find((one) => furtherIn(one, portOffset)?.identity?.diskId === diskId);
   const disk = (holder && diskIdIn(holder)) ?? record.furtherOn?.[portOffset];
-  if (disk === undefined) return undefined; // somebody has started this SuperNode by hand
+  // It has run on a machine that this one replaces, and a join at its address removes it. Or somebody has started it by hand.
+  if (disk === undefined) return facts.isOneOfSeveral ? planJoin(facts, portOffset) : undefined;
   const isSpare = portOffset >= wanted || (holder !== undefined && holder.path === record.superNodeIn);
   if ((isSpare && isFirstServing) || isLeavingDisk(map, disk))
     return map.supernodes.length > 1 ? { step: "remove", portOffset, number } : undefined;

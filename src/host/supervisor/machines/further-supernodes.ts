@@ -1,8 +1,8 @@
-/** Runs the further SuperNodes of a single machine, so that it serves without any one of its disks (further-plan.ts). */
+/** Runs the further SuperNodes of a machine, so that the cluster keeps a majority of them when disks fail (further-plan.ts). */
 
 import type { Client } from "../../../client/client.ts";
 import { isOperatingFailure, messageOf } from "../../../core/base/errors.ts";
-import { memberWith, superNodeName, votersOf, wantedVoters } from "../../../core/cluster/map/supernodes.ts";
+import { memberWith, SUPERNODES_MAX, superNodeName, votersOf, wantedVoters } from "../../../core/cluster/map/supernodes.ts";
 import type { ClusterMap } from "../../../core/wire/generated/messages.ts";
 import { SECRET_ENV } from "../child-protocol.ts";
 import type { KeptServer } from "../kept-server.ts";
@@ -10,6 +10,7 @@ import { settlesWithin } from "../time-limit.ts";
 import type { WaitingLog } from "../waiting-log.ts";
 import { type Directory, FURTHER_OFFSETS, isMember, type ServerDirectory } from "./directories.ts";
 import { diskIdIn, type FurtherStep, furtherIn, planFurther } from "./further-plan.ts";
+import { countOwnSuperNodes } from "./machine-list.ts";
 import type { MachineOptions } from "./machine-options.ts";
 import type { MachineState } from "./machine-state.ts";
 import { setAside } from "./supernode-directory.ts";
@@ -29,6 +30,8 @@ export class FurtherSuperNodes {
   readonly #parts: FurtherParts;
   /** A map that was read while a SuperNode joined may lack it, so nothing is planned with the first map after a join. */
   #join: "running" | "ended" | undefined;
+  /** How many SuperNodes the map asks of one machine of several, as far as its memory allows. */
+  #share = 1;
   #isChanging = false;
   #isSettingAside = false;
 
@@ -38,7 +41,27 @@ export class FurtherSuperNodes {
 
   /** How many SuperNodes the machine should run, including the first. */
   get wanted(): number {
-    return this.#parts.options.list.length > 1 ? 1 : (this.#parts.state.record.superNodes ?? 1);
+    const { options, state } = this.#parts;
+    if (options.list.length === 1) return state.record.superNodes ?? 1;
+    // A member stays when the list or the memory changes, because the machine that would take over may not have started yet.
+    return Math.max(this.#share, ...Object.keys(state.record.furtherOn ?? {}).map((portOffset) => Number(portOffset) + 1));
+  }
+
+  /** Takes on this machine's share of the SuperNodes that the map asks for, unless the owner has chosen a number. */
+  #followMap(map: ClusterMap): void {
+    const { options, state, log } = this.#parts;
+    const share = countOwnSuperNodes(options.list, options.own, map.policy.supernodes ?? 0);
+    const fits = share <= options.superNodes.withMemory;
+    if (options.list.length > 1) {
+      this.#share = fits ? Math.max(1, share) : 1;
+      const isShort = share > this.wanted && map.supernodes.length < SUPERNODES_MAX;
+      const advice =
+        "this machine should run a second SuperNode, so that more disks may fail. Restart it with 40 MiB more --memory";
+      log.note("share", isShort ? advice : undefined);
+      return;
+    }
+    const { superNodes, hasDefaultSuperNodes = superNodes === undefined } = state.record;
+    if (fits && hasDefaultSuperNodes && share > this.wanted) state.update({ superNodes: share, hasDefaultSuperNodes });
   }
 
   /** Whether the last `tend` has left a join, a removal or a change of the voters to be completed. */
@@ -66,6 +89,7 @@ export class FurtherSuperNodes {
       if (this.#join === "ended") this.#join = undefined;
       return;
     }
+    this.#followMap(map);
     try {
       const hasActed = (await this.#setAsideRemoved(map)) || (await this.#takeStep(client, map));
       this.#isChanging = hasActed || this.#awaitsVoters(map);
@@ -98,6 +122,7 @@ export class FurtherSuperNodes {
       map,
       machine: { name: options.own.name, port: options.port },
       wanted: this.wanted,
+      isOneOfSeveral: options.list.length > 1,
       record,
       directories,
       serving: usable.filter(({ dataNodes }) => dataNodes.some((one) => serverOf(one).serving)),

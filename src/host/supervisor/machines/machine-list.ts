@@ -4,6 +4,7 @@ import { assert, QdfsError } from "../../../core/base/errors.ts";
 import { andList } from "../../../core/base/text.ts";
 import { isLoopback } from "../../../core/base/units.ts";
 import { isWildcard } from "../../../core/cluster/map/hosts.ts";
+import { SUPERNODES_MAX } from "../../../core/cluster/map/supernodes.ts";
 import { ENTRIES_MAX, expandRanges, tooLong } from "../../local/path-ranges.ts";
 
 /** The name of the only machine in a list of plain directories. */
@@ -52,9 +53,24 @@ export function copiesFor(list: MachineList): number {
   return Math.min(REDUNDANCY, countDisks(list));
 }
 
-/** The machines that run a SuperNode. Two would be less available than one. */
+/** The machines that always run a SuperNode. Two would be less available than one. */
 export function superNodeMachines(list: MachineList): readonly ListedMachine[] {
   return list.slice(0, list.length < REDUNDANCY ? 1 : REDUNDANCY);
+}
+
+/**
+ * The machine of each SuperNode of a cluster that wants this many. Five are spread in turns, with at most two on a machine, so
+ * that any one machine may fail. If the disks do not allow that, there are three.
+ */
+export function superNodePlaces(list: MachineList, wanted: number): readonly ListedMachine[] {
+  if (list.length === 1) return list[0].directories.slice(0, Math.max(1, wanted)).map(() => list[0]);
+  const places = [...list, ...list.filter(({ directories }) => directories.length > 1)].slice(0, SUPERNODES_MAX);
+  return wanted >= SUPERNODES_MAX && places.length === SUPERNODES_MAX ? places : superNodeMachines(list);
+}
+
+/** How many of them run on this machine. */
+export function countOwnSuperNodes(list: MachineList, own: ListedMachine, wanted: number): number {
+  return superNodePlaces(list, wanted).filter(({ name }) => name === own.name).length;
 }
 
 /** Whether the cluster is confined to this machine's loopback interface. */

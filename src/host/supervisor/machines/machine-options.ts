@@ -24,8 +24,12 @@ export interface MachineOptions {
   readonly firstQuorum: string;
   /** The quorum of a cluster that gets more copies because the list has grown. */
   readonly quorum: string;
-  /** On how many disks a single machine runs a SuperNode. */
+  /** Whether that is the value of --quorum. */
+  readonly isQuorumChosen: boolean;
+  /** On how many disks the machine runs a SuperNode. */
   readonly superNodes: SuperNodeWish & {
+    /** For how many this start has set memory aside. */
+    readonly withMemory: number;
     /** A further SuperNode is not started with one of these ports, because it would clash with S3 or the web console. */
     readonly takenPorts: readonly number[];
   };

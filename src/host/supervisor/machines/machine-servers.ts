@@ -1,7 +1,7 @@
 /**
  * Keeps the servers of one machine running: a DataNode for each directory, and its SuperNodes. Members start without asking
  * anybody. An empty directory starts only when the cluster's map shows that it takes no member's place. "The SuperNode" is the
- * one at --port; only a single machine has further ones (further-supernodes.ts).
+ * one at --port; a machine may have further ones (further-supernodes.ts).
  */
 
 import { createHash } from "node:crypto";

@@ -1,0 +1,130 @@
+/** What `qdfs storage set auto` plans and sets. e2e/machines/automatic-layout.test.ts runs it in a real store. */
+import { expect, test } from "bun:test";
+import { applyAutomaticLayout, planAutomaticLayout } from "../../src/cli/administration/automatic-layout.ts";
+import { formatGain } from "../../src/core/cluster/capacity/protection-advice.ts";
+import { formatCode } from "../../src/core/cluster/capacity/storage.ts";
+import { requireCodeFits, schemeOf, withStorage } from "../../src/core/cluster/capacity/storage-plan.ts";
+import { firstAssignment } from "../../src/core/cluster/map/placement.ts";
+import { leavePlan } from "../../src/core/cluster/membership/leave.ts";
+import { formatQuorumSpec, parseQuorumSpec } from "../../src/core/cluster/quorum/quorum-spec.ts";
+import { LeaveStep, QuorumSource } from "../../src/core/wire/generated/messages.ts";
+import { mapOf, nodeOf, POLICY } from "../core/cluster/maps.ts";
+
+const DISK_BYTES = 2 ** 40;
+const { AUTOMATIC, OWNER } = QuorumSource;
+
+/** A leader with the real checks of a code and a quorum. `hosts` has a letter for each disk, of which `full` is used by rows. */
+function store(hosts: string, { quorum = "majority", source, code, full = 0, large = 0, launch, isShared = false } = {}) {
+  const nodes = [...hosts].map((hostId, at) => ({ ...nodeOf(at + 1), hostId }));
+  const policy = { ...POLICY, ...parseQuorumSpec(quorum), source };
+  const plain = {
+    ...mapOf(3, 1),
+    supernodes: ["h:7000"],
+    nodes,
+    policy,
+    partitions: firstAssignment(nodes, policy, 256),
+    launch,
+  };
+  const usedBytes = (full + large) * DISK_BYTES;
+  const reports = nodes.map((node) => ({
+    node,
+    usedBytes,
+    freeBytes: DISK_BYTES - usedBytes,
+    capacityBytes: DISK_BYTES,
+    fileSystem: { device: isShared ? "one" : String(node.number), usedBytes },
+  }));
+  const diskBytes = large * DISK_BYTES * nodes.length;
+  const client = {
+    map: code ? withStorage(plain, { ...code, directShards: true }) : plain,
+    failsQuorum: false,
+    refreshMap: async () => client.map,
+    examine: async () => ({ map: client.map }),
+    status: async () => ({ nodes: reports, policy: client.map.policy }),
+    async setStorage(request) {
+      const [before, next] = [schemeOf(client.map), withStorage(client.map, request)];
+      if (!request.dryRun) client.map = next;
+      return { before, after: schemeOf(next), risk: "", sizeBytes: 0, diskBytes, chunkBytes: diskBytes / policy.n };
+    },
+    async setQuorum({ n, w, r, name, automatic }) {
+      if (client.failsQuorum) throw new Error("interrupted");
+      const next = { ...client.map, policy: { ...client.map.policy, n, w, r, name, source: automatic ? AUTOMATIC : OWNER } };
+      requireCodeFits(client.map, [next], "with it");
+      client.map = next;
+    },
+  };
+  const plan = (...leaving: number[]) =>
+    planAutomaticLayout(
+      client,
+      { warning() {} },
+      { without: () => leaving, requestFor: (one) => (one.k > 0 ? { ...one, directShards: true } : one) },
+    );
+  const set = async (...leaving: number[]): Promise<string> => {
+    await applyAutomaticLayout(client, await plan(...leaving));
+    return `${formatQuorumSpec(client.map.policy)} ${formatCode(client.map.storage)}`;
+  };
+  return { client, plan, set, gain: () => formatGain(client.map, { nodes: reports }) };
+}
+
+const FOUR = { quorum: "n=4,w=3,r=2", source: AUTOMATIC, code: { k: 2, m: 2 } };
+
+test.each([
+  ["three disks", "aaa", {}, "majority,n=3 copies", undefined],
+  ["four disks", "aaaa", { code: { k: 2, m: 2 } }, "n=4,w=3,r=2 2+2", "read without any 2 disks instead of 1"],
+  ["a single parity shard", "aaaaaa", { code: { k: 5, m: 1 } }, "majority,n=5 4+2", "read without any 2 disks"],
+  ["four parity shards", "aaaaaaaa", { code: { k: 4, m: 4 } }, "n=8,w=5,r=4 4+4", "read without any 4 disks"],
+  ["a fifth disk", "aaaaa", FOUR, "majority,n=5 3+2", "writes would work without any 2 disks"],
+  ["two small machines beside the first", "aaaabc", FOUR, "majority,n=3 2+2", "any one machine could fail"],
+  ["one file system", "aaaaaa", { isShared: true }, "majority,n=3 copies", undefined],
+  ["the owner's majority of three", "aaaaaa", { source: OWNER }, "majority,n=3 4+2", undefined],
+  ["a quorum of an earlier release that was no default", "aaaaaa", { quorum: "n=3,w=2,r=2" }, "n=3,w=2,r=2 4+2", undefined],
+  [
+    "the default of an earlier chart",
+    "abcd",
+    { quorum: "n=3", launch: { helmRelease: "a/b" } },
+    "n=4,w=3,r=2 2+2",
+    "read without",
+  ],
+])("a store with %s", async (_, hosts, options, layout, gain) => {
+  const one = store(hosts, options);
+  expect(one.gain()).toEqual(gain && expect.stringContaining(gain));
+  expect(await one.set()).toBe(layout);
+  expect(one.gain()).toBeUndefined();
+});
+
+test("a plan changes nothing, and a second run takes the step that an interrupted one has left", async () => {
+  const { client, plan, set } = store("aaaaaa");
+  const before = client.map;
+  expect((await plan()).lines.join("\n")).toMatch(
+    /needs 5 SuperNodes\. With 1, listings survive the loss of 0 disks.*\n.*--join/,
+  );
+  expect(client.map).toBe(before);
+  client.failsQuorum = true;
+  await expect(set()).rejects.toThrow("interrupted");
+  client.failsQuorum = false;
+  expect(await set()).toBe("majority,n=5 4+2");
+});
+
+test("more copies of small files are refused if they do not fit, but a store that is as full of large files gets its code", async () => {
+  const small = store("aaaaaa", { full: 0.7 });
+  const before = small.client.map;
+  await expect(small.set()).rejects.toMatchObject({ code: "STORAGE_FULL" });
+  expect(small.client.map).toBe(before);
+  expect(await store("aaaaaa", { full: 0.3 }).set()).toBe("majority,n=5 4+2");
+  expect(await store("aaaaaa", { large: 0.7 }).set()).toBe("majority,n=5 4+2");
+});
+
+test("a layout that survives fewer disks needs --accept-risk", async () => {
+  await expect(store("aaaa", { ...FOUR, isShared: true }).set()).rejects.toThrow("only 1 file system. Use --accept-risk");
+});
+
+test.each([
+  ["aaaa", FOUR, "majority,n=3 copies"],
+  ["aaaaa", { quorum: "majority,n=5", source: AUTOMATIC, code: { k: 3, m: 2 } }, "n=4,w=3,r=2 2+2"],
+])("on the disks %s, a refused drain names the command that allows it", async (hosts, options, layout) => {
+  const { client, set } = store(hosts, options);
+  const hint = expect.stringMatching(/first run: qdfs storage set auto --without dn-2$/);
+  const drain = () => leavePlan(client.map, 2, LeaveStep.DRAIN);
+  expect(drain).toThrow(expect.objectContaining({ details: expect.objectContaining({ hint }) }));
+  expect(await set(2)).toBe(layout);
+  expect(drain).not.toThrow();
+});
