@@ -140,6 +140,7 @@ export class Housekeeping {
     if (this.#parts.witness.isStoreDue && !this.#isStoringHeard) void this.storeHeard();
     this.#watchPeers(wasStalled, nowMs);
     this.#parts.repairs.scrub.tick();
+    this.#parts.repairs.thinner.tick();
     this.#parts.stripes.tick();
     this.#lostMarks.tick(nowMs);
     this.#parts.garbage.autoPurge.tick({ isFull: this.#freeBytes < FREE_BYTES_MIN || this.#parts.alarms.lacksInodes });
@@ -204,7 +205,6 @@ export class Housekeeping {
         repairs.chunks.retryNow();
         repairs.files.retryNow();
         repairs.missedChunks.peerIsBack();
-        repairs.thinner.resume();
         this.#parts.stripes.peerIsBack();
       }
       if (state === "ready" && (isBack || repairs.catchUp.hasFailed(number))) void repairs.catchUp.with(number);

@@ -9,6 +9,7 @@ import { piecesNeeded } from "../../src/core/erasure/row-shard.ts";
 import { FREE_BYTES_MIN } from "../../src/core/limits.ts";
 import { headCodec } from "../../src/core/wire/codec.ts";
 import { LeaveStep } from "../../src/core/wire/generated/messages.ts";
+import { Peers } from "../../src/datanode/membership/peers.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 const bytesOf = (seed: number) => Uint8Array.from({ length: 1_001 }, (_, at) => (at * 7 + (at >> 8) + seed) % 251);
@@ -104,6 +105,17 @@ test("no row is thinned while a replica lacks the version, and all are after its
   cluster.crash(1);
   for (const node of [1, 4]) cluster.restart(node);
   expectBecomes(2, 15_000);
+});
+
+test("rows that have waited for a replica are thinned, although it was silent only for a moment", async () => {
+  await start();
+  const doubtful = spyOn(Peers.prototype, "doubtful");
+  await put();
+  doubtful.mockReturnValue(true);
+  cluster.runtime.advance(4_200);
+  doubtful.mockRestore();
+  expect(forms()).toEqual([1, 1, 1, 1]);
+  expectBecomes(2, 6_000);
 });
 
 test("no row is thinned while a replica does not answer the check", async () => {

@@ -57,6 +57,8 @@ export class ThinBatch {
   readonly failed: number[] = [];
   /** The sequences of the rows that need another map, or a DataNode that is away. */
   readonly blocked: number[] = [];
+  /** The DataNodes for which they wait. */
+  readonly awaited = new Set<NodeNumber>();
 
   constructor(parts: ThinBatchParts, worker: Worker) {
     this.#parts = parts;
@@ -88,8 +90,9 @@ export class ThinBatch {
     const configuration = maps.configurationOf(path);
     const replicas = replicasOf(configuration);
     const k = thinPiecesIn(maps.map, configuration);
-    if (configuration.sets.length > 1 || (k > 1 && replicas.some((node) => peers.doubtful(node))))
-      return void this.blocked.push(sequence);
+    const away = k > 1 ? replicas.filter((node) => peers.doubtful(node)) : [];
+    for (const node of away) this.awaited.add(node);
+    if (configuration.sets.length > 1 || away.length > 0) return void this.blocked.push(sequence);
     const wanted = { path, configuration: configuration.number, ballot, random: operation.random, sizeBytes, checksum };
     const piece = checks.read(wanted); // the write of a repair brings a damaged row here again
     this.#contentBytes += sizeBytes;

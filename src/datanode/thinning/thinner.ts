@@ -8,7 +8,7 @@
  */
 
 import { exponentialMs } from "../../core/base/concurrency/backoff.ts";
-import type { Path } from "../../core/base/ids.ts";
+import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { xxHash32 } from "../../core/base/xxhash.ts";
 import { thinBytesMin, thinPiecesIn } from "../../core/cluster/capacity/thin-rows.ts";
 import { BEFORE_ALL_ROWS, type NodeWrites, type StoredRow } from "../../core/datanode-ports.ts";
@@ -21,9 +21,9 @@ import { mayBeThin, ThinBatch, type ThinBatchParts } from "./thin-batch.ts";
 
 /** New rows are collected for this long. It is shorter than the time after which a cluster rests (P71). */
 const COLLECT_MS = 4_000;
-/** The pause before the first retry is a quarter of that. It doubles, so the last try comes after some minutes. */
+/** The pause before the first retry is a quarter of that. It doubles, and the tries outlast a catch-up of some hours. */
 const RETRY_SHARE = 4;
-const TRIES_MAX = 8;
+const TRIES_MAX = 14;
 /** Rows that are read at a time. */
 const PAGE_ROWS = 16;
 /** A batch ends after this many rows, even if few of them need anything. */
@@ -46,6 +46,7 @@ export class Thinner {
   readonly #parts: ThinBatchParts;
   readonly #worker: Worker;
   readonly #ranges = new RowRanges();
+  readonly #awaited = new Set<NodeNumber>();
   readonly #collectMs: number;
   /** The ranges that were due, and are not finished yet. */
   #current: DueRange[] = [];
@@ -80,8 +81,16 @@ export class Thinner {
     replica.watch((writes) => this.#committed(writes));
   }
 
-  /** Call this when a DataNode answers again. */
+  /** Call this regularly. It notices the return of a DataNode for which rows wait, however short its absence was. */
+  tick(): void {
+    const { maps, peers } = this.#parts;
+    if (this.#awaited.size > 0 && maps.map.nodes.some(({ number }) => this.#awaited.has(number) && peers.ready(number)))
+      this.resume();
+  }
+
+  /** Makes the rows due that wait for an event. */
   resume(): void {
+    this.#awaited.clear();
     this.#ranges.unpark(this.#nowMs + this.#collectMs);
     this.#schedule();
   }
@@ -152,6 +161,7 @@ export class Thinner {
     const [again, parked] = tries < TRIES_MAX ? [batch.failed, batch.blocked] : [[], [...batch.failed, ...batch.blocked]];
     for (const sequence of again.toSorted((a, b) => a - b))
       this.#ranges.add({ after: sequence - 1, through: sequence, tries: tries + 1, dueMs });
+    for (const node of batch.awaited) this.#awaited.add(node);
     for (const sequence of parked) this.#ranges.park({ after: sequence - 1, through: sequence });
   }
 

@@ -1,10 +1,12 @@
 /** Thin rows (P75) in a real database: the space that they take, with and without encryption, and their salvage. */
+
 import { expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { SqliteNodeStore } from "../../../src/adapters/storage/datanode/node-store.ts";
 import { SealingKey } from "../../../src/adapters/storage/files/sealing-key.ts";
+import { Database } from "../../../src/adapters/storage/sqlite/sqlite.ts";
 import type { AcceptWrite, ContentWrite } from "../../../src/core/datanode-ports.ts";
 import { rowShardOf } from "../../../src/core/erasure/row-shard.ts";
 import { KIB, MIB } from "../../../src/core/limits.ts";
@@ -40,6 +42,21 @@ test.each([
   expect((sizeBytes() - emptyBytes) / FILES / KIB).toBeLessThan(kibMax);
   await store.commit(NOTHING);
   store.close();
+});
+
+test("a database such as the catalogue truncates its log when it has become idle", () => {
+  let nowMs = 0;
+  const path = join(newDir(), "any.db");
+  const migrations = ["CREATE TABLE rows (bytes BLOB)"];
+  const database = Database.open(path, { synchronous: "NORMAL", pageBytes: 4_096, migrations, nowMs: () => nowMs });
+  database.transaction(() => database.exec(`INSERT INTO rows VALUES (zeroblob(${MIB}))`), MIB);
+  const isEmptyAt = (timeMs: number) => {
+    nowMs = timeMs;
+    database.maintain();
+    return statSync(`${path}-wal`).size === 0;
+  };
+  expect([9_000, 11_000].map(isEmptyAt)).toEqual([false, true]);
+  database.close();
 });
 
 test("a salvage keeps intact shards, and names a damaged one", async () => {

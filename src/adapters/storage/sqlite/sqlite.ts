@@ -50,6 +50,8 @@ export const WAL_BYTES_MAX = 128 * MIB;
 export const WAL_AGE_MS_MAX = 30_000;
 /** The file of a log that has grown because checkpoints were postponed is truncated to this size. */
 const WAL_KEPT_BYTES = 8 * MIB;
+/** `maintain` truncates a longer log after this time without a transaction. It can take more space than small files do. */
+const IDLE_LOG = { afterMs: 10_000, bytesMax: MIB / 2 } as const;
 /** SQLite's page cache. It must be small, because each commit walks its table. The operating system caches the rest. */
 const PAGE_CACHE_BYTES = 16 * MIB;
 /** The page size for small rows inserted in random order, where a commit writes nearly one page per row. */
@@ -218,6 +220,8 @@ export class Database {
   /** The approximate growth of the log since the size of its file was checked. */
   #unmeasuredBytes = 0;
   #wasPostponed = false;
+  /** The time of the caller's last transaction, until `maintain` has found the database idle. */
+  #workedAtMs: number | undefined;
 
   private constructor(path: string, driver: Connection, { nowMs = () => performance.now(), synchronous }: DatabaseOptions) {
     this.#flushesInCommit = synchronous === "FULL";
@@ -332,6 +336,7 @@ export class Database {
    */
   transaction(work: () => void, logBytes: number): void {
     this.#transaction(work);
+    this.#workedAtMs = this.#nowMs();
     this.#logBytes += logBytes;
     this.#unmeasuredBytes += logBytes + this.pageBytes;
     if (this.#unmeasuredBytes < MIB) return;
@@ -593,13 +598,23 @@ export class Database {
    * database gets a longer log, because a page that has changed several times is copied only once.
    */
   maintain(): void {
-    if (!this.isCheckpointDue(WAL_CHECKPOINT_BYTES)) return;
+    const truncates = this.#hasIdleLog();
+    if (!truncates && !this.isCheckpointDue(WAL_CHECKPOINT_BYTES)) return;
     const usedBytes = this.reading(() => this.usedBytes());
     try {
-      if (this.isCheckpointDue(Math.min(usedBytes, WAL_BYTES_MAX / 2))) this.#checkpointNow("PASSIVE");
+      if (truncates) this.#checkpointNow("TRUNCATE");
+      else if (this.isCheckpointDue(Math.min(usedBytes, WAL_BYTES_MAX / 2))) this.#checkpointNow("PASSIVE");
     } catch (error) {
       if (codeOf(error) !== "STORAGE_FULL") throw error; // the log has everything
     }
+  }
+
+  /** True once after each busy period that has left a large file of the log behind. */
+  #hasIdleLog(): boolean {
+    if (this.#workedAtMs === undefined || this.#nowMs() - this.#workedAtMs < IDLE_LOG.afterMs) return false;
+    if (this.copyGuard.postpones()) return false;
+    this.#workedAtMs = undefined;
+    return logFileBytes(this.path) > IDLE_LOG.bytesMax;
   }
 
   /** All committed data, as the content of a file that is not encrypted. */
