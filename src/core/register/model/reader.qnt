@@ -35,7 +35,7 @@ module reader {
     else {
       val lacksKnown = best.head.log.length() < s.reading.mustSee and not(s.rules.erase)
       blame({ ...s, reading: { ...s.reading, answers: answers } }, counted(s.rules, sets, answers.keys(), readNeed) and lacksKnown,
-        "P73 a value in doubt is older than what was known")
+        "I4 a value in doubt is older than what was known")
     }
   }
 }

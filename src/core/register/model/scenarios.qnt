@@ -61,10 +61,10 @@ module scenarios {
     replacing({ nodes: Set(1, 2, 3), w: 3, r: 2 }, { nodes: Set(1, 2, 4), w: 2, r: 2 }),
     replacing({ nodes: Set(1, 2, 3, 5), w: 3, r: 2 }, { nodes: Set(1, 2, 4), w: 2, r: 2 }))
 
-  /// Nodes 3 and 4 of four die at once, which the default layout of four disks must survive.
+  /// Nodes 3 and 4 of four die at once, as the default layout allows. Nodes 5 and 7 replace them, because 6 is NEW_RUN.
   pure val FOUR: ReplicaSet = { nodes: Set(1, 2, 3, 4), w: 3, r: 2 }
   pure val TWO_REPLACED: int -> Configuration = {
-    val after = { ...FOUR, nodes: Set(1, 2, 5, 6) }
+    val after = { ...FOUR, nodes: Set(1, 2, 5, 7) }
     Map(1 -> Set(FOUR), 2 -> Set(survivorsOf(FOUR, Set(3, 4)), after), 3 -> Set(after))
   }
 
