@@ -181,7 +181,7 @@ test("settings in doubt are read, but do not count as stored when the same chang
     (first) => register(first).update(() => "public"),
     (first) => register(first).update(() => "private"),
   );
-  expect(await cluster.until(register(client).read(100))).toMatchObject({ value: "private" });
+  expect(await cluster.until(register(client).read(100).catch(codeOf))).toMatchObject({ value: "private" });
   expect(
     await outcomeOf(
       cluster,
