@@ -10,8 +10,10 @@ import { pageDecoder, pageEncoder } from "../../../src/adapters/storage/pages/pa
 import { WipePass } from "../../../src/adapters/storage/pages/unused-bytes.ts";
 import { Database, inspectDatabase, LARGE_PAGE_BYTES } from "../../../src/adapters/storage/sqlite/sqlite.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
+import { headCodec } from "../../../src/core/wire/codec.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { acceptOf, ballotOf, writes } from "../conformance/node-writes.ts";
+import { putOf } from "./salvage/stores.ts";
 
 const temporary = temporaryDirs();
 const KEY = new SealingKey(Buffer.alloc(KEY_BYTES, 7));
@@ -280,4 +282,28 @@ test("a page in use is not changed if the list of free pages names it", async ()
   const cells = (file: Buffer) => file.subarray(inUse + bytes.readUInt16BE(inUse + 5), inUse + LARGE_PAGE_BYTES).subarray(0, 100);
   expect(cells(readFileSync(path))).toEqual(cells(bytes));
   expect(log.warn).toHaveBeenCalledTimes(1);
+});
+
+test("the row on which a salvage would fall back still names the versions that remain", async () => {
+  const store = open(join(temporary(), "node.db"));
+  const puts = [1, 2, 3, 4].map((number) => putOf("/f", number, 10));
+  const versions = puts.map(({ head }, at) => ({ ...headCodec.decode(head).current, version: at + 1 }));
+  const older = { last: 9, archived: [], storedBytes: 0 };
+  for (const [at, put] of puts.entries()) {
+    // The last write drops the first version.
+    const history = versions.slice(at === 3 ? 1 : 0, at).toReversed();
+    const head = headCodec.encode({ current: versions[at], history, window: [], forgotten: 0, older });
+    await store.commit(writes({ accepts: [{ ...put, head, ballot: ballotOf(at + 1) }] }));
+  }
+  const keep = puts.slice(1).map(({ operationId }) => operationId);
+  await store.commit(writes({ trims: [{ path: "/f", ballot: ballotOf(4), keep }] }));
+  await wipeRemains(store);
+  const heads = store.headsAfter(0, 10).map(({ head }) => headCodec.decode(head));
+  store.close();
+  expect(heads.map(({ current, history }) => [current, ...history].map(({ version }) => version))).toEqual([
+    [2],
+    [3, 2],
+    [4, 3, 2],
+  ]);
+  expect(heads[1].older).toEqual(older);
 });

@@ -155,7 +155,6 @@ export class NodeWipe implements Remains {
     tables.index.transaction(() => tables.index.deleteTrimmedRows(sequences), sequences.length * database.pageBytes);
   }
 
-  /** The head of an earlier row is only needed to verify that row's bytes, so its own version is enough. */
   #shortenHeads(paths: readonly Path[]): void {
     const { database, tables } = this.#store;
     const { sql, sums } = tables;
@@ -167,7 +166,11 @@ export class NodeWipe implements Remains {
     }
   }
 
-  /** The earlier rows of a file whose heads describe a version that its accepted value lacks, each with a shortened head. */
+  /**
+   * The earlier rows of a file whose heads describe a version that its accepted value lacks, each with a shortened head. To
+   * verify a row's bytes, its own version is enough. But a salvage falls back on the latest of them, so that one keeps all that
+   * remains.
+   */
   #outdatedRows(path: Path): readonly VerifiedRow[] {
     const { index, rows } = this.#store.tables;
     const all = index.rows(path);
@@ -176,11 +179,15 @@ export class NodeWipe implements Remains {
     const accepted = readableHead(rows.indexed(path, newest, "head")?.head ?? DAMAGED_HEAD);
     if (accepted === undefined) return [];
     const kept = new Set([accepted.current, ...accepted.history].map(({ operation }) => operation.random));
+    const fallback = highestSequence(all.filter(({ sequence }) => sequence !== newest));
     return all.flatMap(({ sequence }) => {
       const row = sequence === newest ? undefined : rows.indexed(path, sequence, "head");
       const head = row && readableHead(row.head);
-      if (row === undefined || head === undefined || head.history.every(({ operation }) => kept.has(operation.random))) return [];
-      return { ...row, head: headCodec.encode(headAlone(head.current)) };
+      if (row === undefined || head === undefined) return [];
+      const history = head.history.filter(({ operation }) => kept.has(operation.random));
+      if (history.length === head.history.length) return [];
+      const shortened = sequence === fallback ? { ...head, history, combined: undefined } : headAlone(head.current);
+      return { ...row, head: headCodec.encode(shortened) };
     });
   }
 
