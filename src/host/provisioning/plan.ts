@@ -5,6 +5,7 @@ import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { likelyMistake } from "../../core/base/typed-path.ts";
 import { SETTINGS_KNOWN_MS } from "../../core/limits.ts";
 import { type AccessReport, NO_ACCESS_CHANGE } from "../../frontends/iam/gains/report.ts";
+import { endLeftOverGrants } from "../../frontends/iam/grants/ending.ts";
 import { UserAdministration } from "../../frontends/iam/users/administration.ts";
 import type { Users } from "../../frontends/iam/users/model.ts";
 import { usersPolicyWarnings } from "../../frontends/iam/users/policy-warnings.ts";
@@ -99,8 +100,11 @@ export async function planChanges(target: Administrator, run: Run): Promise<Plan
     if (ofUsers.length === 0) progress.marked(pruning.marksFor(store.users));
     const current = ofUsers.length === 0 ? store.users : (await administration.store(change, record)).after;
     if (ofBuckets.length === 0) return;
-    // This write fails if another run has taken over during the wait for the users' caches.
-    if (ofUsers.length > 0) await progress.save();
+    const created = ofBuckets.map(({ name }) => name).filter((name) => !store.buckets.has(name));
+    // This write fails if another run has taken over during the wait for the users' caches. It also records the grants that
+    // the file declares, which must outlast the creation of their buckets.
+    if (ofUsers.length > 0 || (created.length > 0 && needsUsers(run))) await progress.save();
+    await endLeftOverGrants(target, created);
     const writing = { ...scope, users: current, author, slowestMs: (await client.clocks()).slowestMs };
     try {
       await forEachConcurrently(ofBuckets, BUCKETS_IN_FLIGHT, async (entry) => {

@@ -6,6 +6,7 @@ import { asQdfsError, BucketError, isUnavailable } from "../../core/bucket-setti
 import type { BucketSettings } from "../../core/bucket-settings/settings.ts";
 import { ownStoreFlags } from "../../core/doctor/other-port.ts";
 import { Buckets } from "../../frontends/buckets/buckets.ts";
+import { endLeftOverGrants } from "../../frontends/iam/grants/ending.ts";
 import type { AccessWatch } from "./access-watch.ts";
 import type { Administrator } from "./administrator.ts";
 import { findReasonToStayPrivate } from "./deleted-bucket.ts";
@@ -118,6 +119,7 @@ async function createIfMissing(
         by,
         false,
         publicRead && whyPrivate === undefined ? { publicRead, ...originOf(wanted) } : { publicRead: false },
+        () => endLeftOverGrants({ client, runtime, by }, [name]),
       );
       return { whyPrivate };
     });

@@ -60,6 +60,21 @@ export function endGrantsWith(client: Client, runtime: UsersRuntime, bucket: str
   };
 }
 
+/** Call this before these buckets, which do not exist yet, are made by provisioning or an import. It reads the users once. */
+export async function endLeftOverGrants(
+  { client, runtime, by }: { readonly client: Client; readonly runtime: UsersRuntime; readonly by: string },
+  buckets: readonly string[],
+): Promise<void> {
+  const users = buckets.length === 0 ? undefined : await usersIfAllowed(client, runtime);
+  if (users === undefined) return;
+  const endings: changes.Change[] = [];
+  for (const bucket of buckets) {
+    const ending = await endingOfGrants(client, users, bucket, "creation");
+    if (ending !== undefined) endings.push(ending);
+  }
+  if (endings.length > 0) await new UserAdministration(client, runtime, by).change(changes.inOrder(...endings));
+}
+
 async function usersIfAllowed(client: Client, runtime: UsersRuntime): Promise<Users | undefined> {
   // The attempt of such a token would appear as a refusal in the audit log.
   if (client.grant?.role === "writer") return undefined;
