@@ -34,10 +34,16 @@ export function withReadableCode(request: S3Request, thrown: unknown): unknown {
 
 /**
  * MinIO replicates objects with their version IDs, which qdfs refuses. Before it accepts a target, it only asks for the bucket's
- * versioning, so that request is the one chance to tell the owner.
+ * versioning, so that request is the one chance to tell the owner. A batch job to a target of the type `minio` even reports
+ * success although nothing has arrived. That request does not show a job's type or direction, so all batch jobs are refused.
  * @throws S3Error NotImplemented
  */
 export function refuseMinioReplication({ headers }: S3Request): void {
-  if (!/\bminio-replication-target\//.test(headers.get("user-agent") ?? "")) return;
-  throw refused("being a target of MinIO's replication", " Run `qdfs mirror` at the target, which follows the bucket of MinIO.");
+  const agent = headers.get("user-agent") ?? "";
+  if (/\bminio-replication-target\//.test(agent))
+    throw refused(
+      "being a target of MinIO's replication",
+      " Run `qdfs mirror` at the target, which follows the bucket of MinIO.",
+    );
+  if (/\bminio-batch-jobs\//.test(agent)) throw refused("MinIO's batch jobs", " Run `qdfs import` or `mc mirror` instead.");
 }

@@ -27,3 +27,17 @@ test.if(LONG)("a replication rule with qdfs as its target is refused, and names 
   const { exit, stderr } = await runCommand(join(await installClients(), "mc"), words, { env, timeoutMs: 600_000 });
   expect([exit, stderr]).toEqual([1, expect.stringContaining("`qdfs mirror`")]);
 });
+
+test.if(LONG)("a batch job to qdfs is refused, instead of completing without any object", async () => {
+  await using qdfs = await launch(newDir());
+  await using minio = await startMinio(newDir(), ROOT_KEY);
+  await qdfs.ready;
+  for (const store of [qdfs, minio]) await send(store, "PUT", "projects");
+  const source = { type: "minio", bucket: "projects" };
+  const target = { ...source, endpoint: qdfs.endpoint, credentials: ROOT_KEY };
+  const job = join(newDir(), "job.yaml");
+  await Bun.write(job, JSON.stringify({ replicate: { apiVersion: "v1", source, target } }));
+  const env = { HOME: newDir(), MC_HOST_old: withKey(minio.endpoint) };
+  const { exit, stderr } = await runCommand(join(await installClients(), "mc"), ["batch", "start", "old", job], { env });
+  expect([exit, stderr]).toEqual([1, expect.stringContaining("`qdfs import`")]);
+});
