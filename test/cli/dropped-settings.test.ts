@@ -1,6 +1,7 @@
 /** A setting that protects a server is applied or refused, even if it is misspelled or meant for MinIO. */
 import { expect, test } from "bun:test";
 import { variablesOfServers } from "../../src/cli/config/configure.ts";
+import { refuseMisspelledStore } from "../../src/cli/config/misspelled-store.ts";
 import { checkVariables } from "../../src/cli/config/unknown-variables.ts";
 import { VERBS } from "../../src/cli/entry/verbs.ts";
 import { refuseMinioOptions } from "../../src/cli/serve/minio-options.ts";
@@ -21,6 +22,22 @@ test.each([
   ["CERT_DIR", "CERTS_DIR"],
 ])("the misspelled variable for %s is refused", async (typed, meant) => {
   await expect(check({ [`QDFS_${typed}`]: "true" })).rejects.toThrow(`Did you mean QDFS_${meant}?`);
+});
+
+test.each([
+  ["SUPERNODES", "SUPERNODE"],
+  ["SUPER_NODE", "SUPERNODE"],
+  ["SUPERNDOE", "SUPERNODE"],
+  ["SUPERNODEFILE", "SUPERNODE_FILE"],
+  ["SERVERDIR", "SERVER_DIR"],
+])("a command does not take the default store for the one in %s", (typed, meant) => {
+  expect(() => refuseMisspelledStore({ [`QDFS_${typed}`]: "nas:7000" })).toThrow(`Did you mean QDFS_${meant}?`);
+});
+
+test("a command accepts the variables of servers and of scripts", () => {
+  const own = ["SUPERNODE2", "SUPERNODE_PORT", "SERVER_IP", "SERVER_URL", "TOKEN"].map((name) => `QDFS_${name}`);
+  const env = Object.fromEntries([...DESCRIBED_VARIABLES, ...own].map((name) => [name, "nas:7000"]));
+  expect(() => refuseMisspelledStore({ ...env, QDFS_SUPERNODES: "3" })).not.toThrow();
 });
 
 test("other unknown variables are listed", async () => {

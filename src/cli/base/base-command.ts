@@ -15,6 +15,7 @@ import { oneLine } from "../../core/base/text.ts";
 import { parseAddress, parseAddresses, parseSeconds } from "../../core/base/units.ts";
 import { RETRY_MAX_MS } from "../../core/limits.ts";
 import { processTimers } from "../../host/supervisor/time-limit.ts";
+import { refuseMisspelledStore } from "../config/misspelled-store.ts";
 import { supernodeOfVariable } from "../config/token-file.ts";
 import { parseLogFormat } from "../flags/log-format-flag.ts";
 import { supernodeFileOption, supernodeOfFlags } from "../flags/supernode-flags.ts";
@@ -254,6 +255,7 @@ export abstract class ClientCommand extends QdfsCommand {
 
   #addressesOf(cluster: string | undefined): readonly string[] {
     const typed = this.supernode ?? (cluster === undefined ? supernodeOfVariable() : undefined);
+    if (!typed && cluster === undefined && !process.env.QDFS_SERVER_DIR) refuseMisspelledStore(process.env);
     const named = typed ? parseAddresses(typed) : addressesOf(cluster);
     if (named === undefined && this.#localRefusal !== undefined) throw this.#localRefusal;
     return named ?? parseAddresses(this.#localServer ?? DEFAULT_SUPERNODE);

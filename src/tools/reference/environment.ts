@@ -109,7 +109,7 @@ export function environmentPage(): readonly Block[] {
     ["# Environment variables"],
     wrap("Most [flags of a server](commands.md#servers) can be set by a variable. This page lists all other variables."),
     wrap(
-      "A server lists the `QDFS_` variables that it does not know. It refuses to start if one of them looks like a misspelled setting for encryption, TLS, authentication, addresses, the audit log or backups.",
+      "A server lists the `QDFS_` variables that it does not know. It refuses to start if one of them looks like a misspelled setting for encryption, TLS, authentication, addresses, the audit log or backups. A command that names no store refuses a misspelling of a variable that would select one.",
     ),
     ...Object.entries(GROUPS).flatMap(([title, variables]) => [
       [`## ${title}`],
