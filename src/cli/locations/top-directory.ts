@@ -11,7 +11,9 @@ import type { TreeItem } from "../../host/sync/side.ts";
 export type Paths = readonly { readonly path: Path }[];
 
 /** A pattern that names nothing, such as `/*`, which is what an unset variable leaves of `/$PREFIX*`. */
-const ONLY_WILDCARDS = /^(\/\??\*+)+$/;
+const ONLY_WILDCARDS = /^(\/(\??\*+|\{(\.?\*+,)*\*+(,\.?\*+)*\}))+(\/\*\.\*)?$/;
+/** Such a pattern that matches only names in the top directory. */
+const TOP_NAMES = /^\/(?!.*\*\*)[^/]*$/;
 
 /**
  * Whether a typed path stands for all buckets. This goes by the spelling, so the answer depends neither on a listing, which may
@@ -21,7 +23,7 @@ export function meansAllBuckets(
   { path, isExact }: { readonly path: Path; readonly isExact: boolean },
   recursive: boolean,
 ): boolean {
-  return path === ROOT || (!isExact && ONLY_WILDCARDS.test(path) && (recursive || path !== "/*"));
+  return path === ROOT || (!isExact && ONLY_WILDCARDS.test(path) && (recursive || !TOP_NAMES.test(path)));
 }
 
 /** Call this before a command deletes in the top directory. @throws QdfsError BAD_USAGE: that was not confirmed */

@@ -125,6 +125,18 @@ test("sync --delete warns of the buckets that it deletes, and its undo brings th
   expect(await files()).toEqual(FILES);
 });
 
+test("import --delete into the top directory needs --yes", async () => {
+  const { exit, stderr } = await cluster.run(["import", "--delete", `http://${NOBODY}/photos`, "/"]);
+  expect([exit, stderr]).toEqual([2, expect.stringContaining("add --yes")]);
+});
+
+test("a misspelled variable does not lead a command to the default store", async () => {
+  const env = { QDFS_SUPERNODE: "", [`QDFS_${"SUPER_NODE"}`]: NOBODY };
+  const { exit, stderr } = await cluster.run(["ls", "/"], { env });
+  expect([exit, stderr]).toEqual([2, expect.stringContaining("Did you mean QDFS_SUPERNODE?")]);
+  await cluster.ok(["ls", "home:/"], { env });
+});
+
 test("a file in the top directory does not hide that all buckets are emptied", async () => {
   await client.put("/loose", Buffer.from("x"));
   for (const pattern of ["/*/", "/*/*"])

@@ -1,6 +1,6 @@
 import { Command, Option } from "clipanion";
 import { type Exit, QdfsError } from "../../../core/base/errors.ts";
-import { parseDirectoryPath } from "../../../core/base/path.ts";
+import { parseDirectoryPath, ROOT } from "../../../core/base/path.ts";
 import type { WritePurpose } from "../../../frontends/buckets/rule-guard.ts";
 import { isMinioVolume } from "../../../host/minio/migration-record.ts";
 import { isRustfsVolume } from "../../../host/minio/rustfs.ts";
@@ -8,9 +8,11 @@ import { administratorOf } from "../../administration/administrator.ts";
 import { WriteCommand } from "../../base/write-command.ts";
 import { compatOption } from "../../flags/compat-flag.ts";
 import { refuseStrayFlags } from "../../flags/modes.ts";
+import { topDirectoryFlag } from "../../flags/options.ts";
 import { nothingToPrepare, prepareOption, prepareRateOf, prepareRateOption } from "../../flags/prepare-flags.ts";
 import { unencryptedFlag } from "../../flags/unencrypted-flag.ts";
 import { widerAccessFlag } from "../../flags/wider-access-flag.ts";
+import { requireConsent } from "../../locations/top-directory.ts";
 import type { Output } from "../../output/output.ts";
 
 const DIRECTORY = "a directory of MinIO";
@@ -53,7 +55,7 @@ export class ImportCommand extends WriteCommand {
       copies the rest, and exits with 12. With --overwrite, it makes them like the source, too.
 
       Before --delete deletes anything, it checks with the other service that each of those objects is really gone. It deletes
-      nothing if the listing was broken or empty, or if an object could not be copied.
+      nothing if the listing was broken or empty, or if an object could not be copied. If TARGET is /, it needs --yes.
 
       Instead of URL and TARGET, you can name the data directory of a stopped MinIO, or all its drives, as in /data{1...4}. All
       its buckets are then checked and copied, with everything that --preserve keeps, and so are its users. A missing drive needs
@@ -85,6 +87,7 @@ export class ImportCommand extends WriteCommand {
   readonly overwrites = Option.Boolean("--overwrite", false, {
     description: "also undo what others have written, changed or deleted in TARGET",
   });
+  readonly yes = topDirectoryFlag();
   readonly dryRun = Option.Boolean("-n,--dry-run", false, { description: "only print what would be done" });
   readonly verifies = Option.Boolean("--verify", true, {
     description: "in a dry run on MinIO's directory, read all content (the default); --no-verify reads only the metadata",
@@ -149,6 +152,7 @@ export class ImportCommand extends WriteCommand {
 
   async #fromBucket(output: Output): Promise<Exit> {
     if (this.rest.length > 1) throw new QdfsError("BAD_USAGE", "too many arguments: a URL takes at most one TARGET");
+    if (this.deletes && this.rest[0] !== undefined && parseDirectoryPath(this.rest[0]) === ROOT) requireConsent(this);
     const { importBucket, openSource, parsePreserve } = await import("../../transfers/import-bucket.ts");
     const keep = parsePreserve(this.preserve);
     const source = await openSource(this.url, { endpointUrl: this.endpointUrl, profile: this.profile }, output);
