@@ -10,7 +10,7 @@ export const SIMULATED_THIN_BUGS: readonly PlantedBug[] = [
     wrong: "P75: two replicas make the same shard",
     edits: [{ file: "src/datanode/thinning/thin-batch.ts", find: "version, k, place)", replace: "version, k, place >> 1)" }],
     recipe: "thin-rows",
-    seed: 1,
+    seed: 2,
   },
 ];
 
