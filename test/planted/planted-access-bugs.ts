@@ -14,6 +14,9 @@ export const ACCESS_GUARD_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/frontends/iam/grants/ending.ts", "test/frontends/s3/authorization/ending-access.test.ts", [
     ["the creation of a bucket ends the grants that await it", " && isDue(policy)", "", "a grant that a deleted bucket"],
   ]),
+  ...disabledGuards("src/host/provisioning/plan.ts", "test/host/provisioning/left-over-grants.test.ts", [
+    ["a file creates a bucket with old grants", "await endLeftOverGrants(target, created);", "", "by-file"],
+  ]),
   ...guardsIn("authorize", "console/users", [
     ["a replaced object is served on the old decision", "!== version.operation.random", "=== null", "its own tags"],
   ]),

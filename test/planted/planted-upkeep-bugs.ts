@@ -61,6 +61,9 @@ export const UPKEEP_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/frontends/buckets/windows.ts", "test/frontends/buckets/windows.test.ts", [
     ["a refused discard closes the window", "await this.#client.checkWritable(", "void (", "read-only copy refuses"],
   ]),
+  ...disabledGuards("src/cli/commands/s3/import.ts", "test/e2e/commands/deleting-buckets.test.ts", [
+    ["an import empties the top directory without consent", " requireConsent(this);", " void this;", "import --delete"],
+  ]),
   ...disabledGuards("src/cli/locations/top-directory.ts", "test/e2e/commands/deleting-buckets.test.ts", [
     ["the top directory is emptied without consent", "yes || dryRun", "true", "without --yes"],
   ]),
