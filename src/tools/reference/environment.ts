@@ -11,13 +11,13 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     QDFS_BACKUP_CRON: "the cron expression of the job that runs `backup --to`, so that `doctor` knows its schedule",
     QDFS_BACKUP_KEY_FILE: "the key file of `backup` and `restore-backup`, like `--backup-key`",
     QDFS_SERVER_DIR:
-      "a directory of this machine's `qdfs server`. Commands use the token in it (default: ask the server on port 7100)",
+      "a directory of this machine's `qdfs server`. Commands use its store, with the token in it (default: [the usual store](../start/one-machine.md#two-stores-on-one-machine))",
     QDFS_CLUSTER_SECRET: "the [secret](../start/cluster.md#the-secret-and-the-root-key) of `qdfs server` on several machines",
     "QDFS_SYSTEMD_UNIT QDFS_HELM_RELEASE":
       "set by the Debian package and the Helm chart, so that `qdfs doctor` suggests their commands",
     QDFS_DEBUG: "`1` prints the stack of an error, and makes servers log more",
     "XDG_CONFIG_HOME XDG_CACHE_HOME HOME": "where a client keeps [its files](../internals/formats.md#files-of-a-client)",
-    XDG_STATE_HOME: "where a [mount](../guides/mount.md) in the background has its log",
+    XDG_STATE_HOME: "where commands record the usual store, and a [mount](../guides/mount.md) in the background has its log",
     "USER LOGNAME": "the author of the versions that a command writes to an open cluster",
     MIMALLOC_PURGE_DELAY: "after how many milliseconds a server gives freed memory back to the system (default: 2000)",
     UV_THREADPOOL_SIZE:

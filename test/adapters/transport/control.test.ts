@@ -8,6 +8,7 @@ import { ask } from "../../../src/adapters/transport/links.ts";
 import { MemoryControlDialer } from "../../../src/adapters/transport/memory/control.ts";
 import { MemoryNetwork } from "../../../src/adapters/transport/memory/network.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
+import { STORE_LEVEL } from "../../../src/core/cluster/levels/store-level.ts";
 import { CONNECT_MS, MIB, PARTITIONS } from "../../../src/core/limits.ts";
 import type { ControlDialer, Gate, Runtime } from "../../../src/core/ports.ts";
 import { codeFrom } from "../../support/refusal.ts";
@@ -126,7 +127,7 @@ test("over gRPC, a program of any kind can ask for the map, but cannot make the 
   expect((await api.getMap()).map.clusterId).toBe(MAP.clusterId);
   await expect(api.lead({ sender: {}, term: {} })).rejects.toMatchObject({
     code: "CLUSTER_UNREACHABLE",
-    details: { otherLevel: 7 },
+    details: { otherLevel: STORE_LEVEL },
   });
   api.close();
   await world.close();
