@@ -100,8 +100,8 @@ export async function fetchFrom(url: string, asked: FetchRequest, tls?: TlsOptio
 }
 
 /**
- * Sends a POST, and once more if its connection is lost (P81). A server may close an idle connection just as it is used again, and
- * fetch then repeats only the other methods. The receiver must tolerate a duplicate.
+ * Sends a POST, and once more if its connection is lost (P81). A server may close an idle connection just as it is used again,
+ * and fetch then repeats only the other methods. The receiver must tolerate a duplicate.
  */
 export async function postAgainIfLost(send: () => Promise<Response>): Promise<Response> {
   return await send().catch((error: unknown) => {

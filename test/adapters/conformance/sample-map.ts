@@ -15,6 +15,8 @@ export const MAP: ClusterMap = {
     inlineLimitBytes: 2,
     keepVersions: 1,
     sinceMs: 0,
+    source: 0,
+    supernodes: 0,
     tombstoneGraceMs: 0,
     orphanAgeMs: 0,
     keepForMs: 0,
