@@ -9,7 +9,7 @@ image:
   # Names of Secrets.
   pullSecrets: []
 
-# Made if they are missing. "site:public" lets anybody read the objects, and "site:private" ends that. None is ever deleted.
+# Made if they are missing. "site:public" lets anybody read the objects, until you change it to "site". None is ever deleted.
 # If you close a public bucket by hand, it stays closed until you edit its entry.
 buckets: []
 

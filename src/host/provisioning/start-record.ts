@@ -48,8 +48,11 @@ export interface Starter {
   readonly log: StartLog;
 }
 
-/** `unknown`: the record does not have the source, has missed a start, or cannot be read or written. */
-export type Standing = "edited" | "unchanged" | "unknown";
+/**
+ * `unknown`: the record does not have the source, has missed a start, or cannot be read or written.
+ * `withdrawn`: the source has declared it public before, and no longer does. That is repeated in doubt, because it opens nothing.
+ */
+export type Standing = "edited" | "withdrawn" | "unchanged" | "unknown";
 
 type Topic = "buckets" | "quorum" | "storage";
 /** Resolves with `POSTPONED` if the value was not applied, so that a later call must treat it as this one did. */
@@ -118,7 +121,7 @@ async function readLastIncarnations({ client, source }: Starter): Promise<readon
 
 /** A start that has left no record may have had the declared values already. */
 function doubtEdits(recorded: Values, declared: Values): Values {
-  const edits = [...declared].filter(([name, value]) => recorded.get(name) !== value);
+  const edits = [...declared].filter(([name, value]) => ![value, PUBLIC].includes(recorded.get(name) ?? DROPPED));
   return new Map([...recorded, ...edits.map(([name]) => [name, UNKNOWN] as const)]);
 }
 
@@ -132,6 +135,7 @@ function judgeValues(
     const before = last?.get(name);
     const isOld = before === undefined ? value === PUBLIC && published.has(name) : before === value;
     if (isOld) return { name, value, standing: "unchanged" };
+    if (before === PUBLIC) return { name, value, standing: "withdrawn" };
     return { name, value, standing: last === undefined || before === UNKNOWN ? "unknown" : "edited" };
   });
 }

@@ -6,17 +6,25 @@ import { asQdfsError, BucketError, isUnavailable } from "../../core/bucket-setti
 import type { BucketSettings } from "../../core/bucket-settings/settings.ts";
 import { ownStoreFlags } from "../../core/doctor/other-port.ts";
 import { Buckets } from "../../frontends/buckets/buckets.ts";
+import {
+  claimOf,
+  type ProvisionRecord,
+  provisionRegister,
+  RECORD_TIMEOUT_MS,
+  standingOf,
+} from "../../frontends/buckets/provision-record.ts";
 import { endLeftOverGrants } from "../../frontends/iam/grants/ending.ts";
 import type { AccessWatch } from "./access-watch.ts";
 import type { Administrator } from "./administrator.ts";
 import { findReasonToStayPrivate } from "./deleted-bucket.ts";
+import { among, namesIn } from "./outline.ts";
 import { applyOnce, POSTPONED, PUBLIC, type Standing, type Starter, warnNotApplied } from "./start-record.ts";
 
 const LISTING_WAIT_MS = 30_000;
 
 export interface WantedBucket {
   readonly name: string;
-  /** Undefined: a new bucket is private, and one that exists stays as it is. */
+  /** Undefined: a new bucket is private, and one that exists stays as it is, unless its source had declared it public. */
   readonly publicRead: boolean | undefined;
   /** It comes from MINIO_DEFAULT_BUCKETS, which may be older than the access that the bucket has in MinIO. */
   readonly isFromMinio?: boolean;
@@ -42,7 +50,8 @@ export function provisionBuckets(
   return applyOnce(admin, "buckets", declared, (name, standing) =>
     provisionBucket(admin, { name, publicRead: access.get(name), isFromMinio: !chosen.has(name) }, standing, watch).catch(
       async (error: unknown) => {
-        if (postpone !== undefined && access.get(name) === false) await requireClosed(admin, name, error);
+        if (postpone !== undefined && (access.get(name) === false || standing === "withdrawn"))
+          await requireClosed(admin, name, error);
         if (postpone?.(name, error)) return POSTPONED;
         throw asQdfsError(error, name);
       },
@@ -84,7 +93,7 @@ async function provisionBucket(
     log.notice(
       `the bucket ${name} was missing, and has been created as declared: ${publicRead ? "anybody may read its objects" : "it is private"}`,
     );
-  if (publicRead === undefined) return;
+  if (publicRead === undefined) return standing === "withdrawn" ? await endPublicRead(admin, buckets, name, watch) : undefined;
   const settings = await buckets.require(name);
   if (!publicRead && settings.publicGrants !== undefined) await watch.beginClosing(name);
   if (publicRead && settings.publicRead && settings.isPublicByMinioVariable && !isFromMinio)
@@ -95,6 +104,27 @@ async function provisionBucket(
   await watch.begin();
   await buckets.setPublicRead(name, publicRead, by, originOf(wanted));
   log.notice(`the bucket ${name} is now ${publicRead ? "public" : "private"}, as declared`);
+}
+
+/** What a policy or an ACL grants does not come from the flag, and stays. So does what a provisioning file declares. */
+async function endPublicRead(
+  { client, by, log }: Administrator & Starter,
+  buckets: Buckets,
+  name: string,
+  watch: AccessWatch,
+): Promise<void> {
+  if (!(await buckets.require(name)).publicRead) return;
+  const record = (await provisionRegister(client).read(RECORD_TIMEOUT_MS))?.value;
+  if (record !== undefined && isPublicByFile(record, name)) return;
+  await watch.beginClosing(name);
+  await buckets.change(name, () => ({ publicRead: false }), by);
+  log.notice(`the bucket ${name} is no longer declared public, so its public reading has ended`);
+}
+
+function isPublicByFile(record: ProvisionRecord, name: string): boolean {
+  const isStated = among(namesIn(...(record.files ?? []).map(({ stated }) => stated)));
+  const claim = claimOf(record, "buckets", name, "public", "read");
+  return isStated({ kind: "buckets", name, field: "public" }) && standingOf(record, claim) === "latest";
 }
 
 function originOf({ isFromMinio }: WantedBucket): Partial<BucketSettings> {

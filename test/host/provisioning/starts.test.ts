@@ -190,7 +190,7 @@ test("only an edit of --storage replaces a stronger code", async () => {
 test.each([{ automaticDropTime: true }, { dropCopiesAfterMs: 3_600_000 }])(
   "%j is repeated without a warning on a store that has the default time",
   async (time) => {
-    const storage = { k: 2, m: 2, dropCopiesAfterMs: 3_600_000, holders: [] };
+    const storage = { k: 2, m: 2, dropCopiesAfterMs: 3_600_000, holders: [], codesSmallFiles: true };
     using _ = spyOn(shared.target.client, "refreshMap").mockResolvedValue({ ...shared.client.map, storage });
     const starter = prepareStart(Object.keys(time)[0]);
     for (const said of ["first", "again"])
@@ -324,4 +324,28 @@ test("a directory without a marker does not inherit the access of an earlier buc
   await fillTrash("implied");
   await start("implied", ["implied:public"]);
   expect(await readAccess("implied")).toBe("private");
+});
+
+test("taking :public from a flag closes the bucket once, even after a start that has failed to", async () => {
+  await start("edit", ["reopened:public", "unnamed:public"]);
+  await start("another", ["reopened"]);
+  expect(await readAccess("reopened")).toBe("public");
+  {
+    using _ = spyOn(shared.target.client, "put").mockRejectedValue(new QdfsError("QUORUM_UNAVAILABLE", "no quorum"));
+    const options = { ...prepareStart("edit"), buckets: [parseBucket("reopened")], postponeBucket: () => true };
+    await expect(provision(shared.target, options)).rejects.toThrow("reopened cannot be made private");
+  }
+  expect(await start("edit", ["reopened"])).toContain("reopened is no longer declared public");
+  expect([await readAccess("reopened"), await readAccess("unnamed")]).toEqual(["private", "public"]);
+  await new Buckets(shared.target.client, runtime).setPublicRead("reopened", true, "owner");
+  await start("edit", ["reopened"]);
+  expect(await readAccess("reopened")).toBe("public");
+});
+
+test("taking :public from a flag leaves a bucket public that a provisioning file declares so", async () => {
+  await using store = await startProvisioned();
+  await start("a", ["filed:public"], store);
+  await store.apply('buckets.filed.public = "read"');
+  await start("a", ["filed"], store);
+  expect(await readAccess("filed", store)).toBe("public");
 });
