@@ -189,10 +189,10 @@ describe.if(LONG)("the Helm chart", () => {
       const dataOf = async (values: string) => (await render(values)).find((one) => one?.kind === "ConfigMap").data;
       const { "provision.json": text } = await dataOf("provision.tables.buckets.logs.quota=123456789");
       expect(text).toContain('"quota": 123456789');
-      expect(Object.keys(await dataOf("provision=null"))).not.toContain("provision.json");
+      expect((await dataOf("provision=null"))["provision.json"]).toBe("{}");
     });
 
-    test("declares prune only on request, and then also when the last table is gone", async () => {
+    test("declares prune only on request, and has a file also when the last table is gone", async () => {
       const fileOf = async (values: string) =>
         JSON.parse((await render(values)).find((one) => one?.kind === "ConfigMap").data["provision.json"]);
       const [table, buckets] = ["provision.tables.buckets.logs.trash=false", { logs: { trash: false } }];
@@ -200,6 +200,7 @@ describe.if(LONG)("the Helm chart", () => {
       expect(await fileOf(`${table},provision.prune=false`)).toEqual({ prune: false, buckets });
       expect(await fileOf(`${table},provision.prune=true`)).toEqual({ prune: true, buckets });
       expect(await fileOf("provision.tables=null,provision.prune=true")).toEqual({ prune: true });
+      expect(await fileOf("provision.tables=null")).toEqual({});
       await expect(fileOf("provision.prune=no")).rejects.toThrow("boolean");
     });
 

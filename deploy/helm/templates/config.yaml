@@ -31,10 +31,9 @@ data:
   {{- end }}
   {{- $declared := deepCopy ((.Values.provision).tables | default dict) }}
   {{- $prune := (.Values.provision).prune }}
-  {{- if and (kindIs "bool" $prune) (or $prune $declared) }}
+  {{- if kindIs "bool" $prune }}
   {{- $_ := set $declared "prune" $prune }}
   {{- end }}
-  {{- with $declared }}
-  provision.json: {{ toPrettyJson . | toJson }}
-  {{- end }}
+  # It also exists without tables, so that the removal of the last one is noticed.
+  provision.json: {{ toPrettyJson $declared | toJson }}
   {{- (.Files.Glob "scripts/*").AsConfig | nindent 2 }}

@@ -1,8 +1,9 @@
 /** Applies a provisioning file under a lease, so that servers which start together apply it once, and records its digests. */
 
+import { statSync } from "node:fs";
 import { hostname } from "node:os";
 import { again, backoff, deadline, retry } from "../../core/base/concurrency/retry.ts";
-import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
+import { ignoreFailure, QdfsError, systemCode } from "../../core/base/errors.ts";
 import { asQdfsError, isUnavailable } from "../../core/bucket-settings/bucket-error.ts";
 import { Lease, type LeaseCodec } from "../../frontends/buckets/lease.ts";
 import { emptyRecord, type ProvisionRecord, provisionRegister } from "../../frontends/buckets/provision-record.ts";
@@ -84,7 +85,7 @@ async function tryApplying(
 ): Promise<Outcome | undefined> {
   const found = await lease.read();
   const record = withRestoredValues(found?.value ?? emptyRecord(target.runtime.random.hex(32)), declaration, server);
-  const run: Run = { ...successionOf(record, declaration, server, hostname()), record, declaration, server };
+  const run: Run = { ...successionOf(record, declaration, server, { name: hostname(), lacks }), record, declaration, server };
   const aboutFile = [...skippedWarnings(run), ...(await referenceWarnings(target, run))];
   if (isIdle(run) && (dryRun || afterSuccess(record, run, () => true, []) === record))
     return { differences: [], losses: [], warnings: aboutFile, access: NO_ACCESS_CHANGE };
@@ -113,6 +114,16 @@ async function tryApplying(
   reportAccess?.(plan.access);
   await lease.whileHeld(() => carryOut(lease, run, plan));
   return outcome;
+}
+
+function lacks(path: string): boolean {
+  try {
+    statSync(path);
+    return false;
+  } catch (error) {
+    if (systemCode(error) === "") throw error;
+    return systemCode(error) === "ENOENT";
+  }
 }
 
 function afterPlan(current: ProvisionRecord, run: Run, { leftOut, remaining }: Plan): ProvisionRecord {

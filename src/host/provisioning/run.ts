@@ -110,11 +110,13 @@ export function afterSuccess(
   const has = (wanted: Field["standing"]): boolean => run.stated.some(({ standing }) => standing === wanted);
   const isOlder = (run.isOlder || (has("replaced") && run.withdrawn.length === 0)) && !has("new");
   const isSame = current.file !== "" && isSameValue(current.entries, entries);
+  // The Helm chart applies an empty file if it has no tables. That must not take the place of a file that was applied by hand.
+  const saysNothing = run.stated.length + run.withdrawn.length === 0 && run.predecessor === undefined;
   const after = {
     ...solved.reduce((all, name) => withProblem(all, name, undefined), applied),
     ...filesAfter(run.record, declaration, run, remaining),
     ...outdatedAfter(current, run),
-    ...(!isOlder && !isSame && { file: declaration.source.name, entries }),
+    ...(!isOlder && !isSame && !saysNothing && { file: declaration.source.name, entries }),
   };
   return isSameValue(after, current) ? current : after;
 }

@@ -39,14 +39,21 @@ export interface Succession {
   readonly abandoned: readonly FieldName[];
 }
 
+/** Where a file is read. */
+export interface Host {
+  readonly name: string;
+  /** True only if it is certain that nothing is at this path. */
+  lacks(path: string): boolean;
+}
+
 export function successionOf(
   record: ProvisionRecord,
   declaration: Declaration,
   server: string | undefined,
-  host: string,
+  host: Host,
 ): Succession {
   const { prunes, source } = declaration;
-  const origin = source.path && claimOf(record, "files", source.path, "host", host).value;
+  const origin = source.path && originOf(record, source.path, host);
   const { isEdited, ...age } = ageOf(record, declaration, server, origin);
   if (age.isOlder) return { ...age, unrelated: undefined, predecessor: undefined, withdrawn: [], abandoned: [] };
   const isStated = among(age.stated.map(({ name }) => name));
@@ -61,7 +68,7 @@ export function successionOf(
   const pruned = namesIn(main?.adopted, isEdited ? main?.kept : []).filter(isDropped);
   const isPruned = among(pruned);
   const predecessor = predecessorIn(record.files ?? [], declaration, isRelated);
-  const given = declaration.withdrawsAccess ? accessGivenBy(record, predecessor) : [];
+  const given = declaration.withdrawsAccess ? accessGivenBy(record, predecessor, host) : [];
   const ended = given.filter((field) => isDropped(field) && !isPruned(field));
   const withdrawn = [...pruned, ...ended];
   const isWithdrawn = among(withdrawn);
@@ -79,13 +86,20 @@ export function successionOf(
   };
 }
 
+function originOf(record: ProvisionRecord, path: string, host: Host): string {
+  return claimOf(record, "files", path, "host", host.name).value;
+}
+
 /**
  * The fields with which this file alone has given access. What it has dropped earlier is not among them, so neither an upgrade
  * nor a restore ends anything. Without a recorded version, an edit could not be told from an older file.
  */
-function accessGivenBy(record: ProvisionRecord, file: KnownFile | undefined): readonly FieldName[] {
+function accessGivenBy(record: ProvisionRecord, file: KnownFile | undefined, host: Host): readonly FieldName[] {
   if (file?.version === undefined) return [];
-  const isOfOthers = among(namesIn(...(record.files ?? []).flatMap((other) => (other === file ? [] : [other.stated]))));
+  // A file that was renamed or deleted states nothing any longer. Only the host on which it was read can tell.
+  const isGone = ({ path, origin }: KnownFile): boolean => origin === originOf(record, path, host) && host.lacks(path);
+  const others = (record.files ?? []).filter((other) => other !== file && !isGone(other));
+  const isOfOthers = among(namesIn(...others.map(({ stated }) => stated)));
   // A file may only add rights to a user whom somebody else has created.
   const hasGivenSecret = ({ kind, name }: FieldName): boolean =>
     claimOf(record, kind, name, "secret-key", "").field in record.fields;

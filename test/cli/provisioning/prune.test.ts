@@ -1,6 +1,6 @@
 /** What becomes of the lines that a provisioning file drops, with each value of `prune`, and without it. */
 import { expect, spyOn, test } from "bun:test";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { parseDeclaration } from "../../../src/cli/provisioning/declaration.ts";
 import { readSource } from "../../../src/cli/provisioning/source.ts";
@@ -392,4 +392,27 @@ test("by default, the start after a failed one ends the rest of the deleted acce
   }
   await store.run({ buckets: { abc: {} } }, { server: "" });
   expect((await store.tables()).buckets.abc.public).toBeUndefined();
+});
+
+test("by default, the former name of a file keeps no access in force", async () => {
+  await using store = await startStore();
+  const full = { buckets: { abc: { public: "read" } }, users: anna(READS) };
+  await store.run(full, { path: "former.json" });
+  rmSync(resolve(store.s3.root, "files", "former.json"));
+  await store.run(full);
+  await store.run({ buckets: { abc: {} } });
+  expect([await store.user("anna"), (await store.tables()).buckets]).toEqual([{ enabled: false }, { abc: {} }]);
+});
+
+test("an empty file, as of a chart without tables, changes nothing at first, and needs --yes after the last table", async () => {
+  await using store = await startStore();
+  const server = "chart";
+  await store.run({ buckets: { abc: {} }, users: bert(READS) }, { path: "by-hand.json" });
+  await store.run({}, { server });
+  expect((await provisionRegister(store.client).read()).value.file).toEndWith("by-hand.json");
+  await store.run({ users: anna(READS) }, { server });
+  await expect(store.run({}, { server })).rejects.toThrow("--yes");
+  await store.run({}, { server, yes: true });
+  await store.run({}, { server });
+  expect([await store.user("anna"), await store.user("bert")]).toEqual([{ enabled: false }, READS]);
 });
