@@ -5,6 +5,7 @@ export const PROVISIONING_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/host/provisioning/succession.ts", "test/cli/provisioning/prune.test.ts", [
     ["deleted lines keep their access by default", "declaration.withdrawsAccess ?", "false ?", "deleted lines end access"],
     ["a file ends access that another file states", " && !isOfOthers(field)", "", "it alone has given"],
+    ["the former name of a file keeps its access in force", " && !isGone(other)", "", "the former name"],
     ["an empty file ends access without --yes", "if (shared === 0) return", "if (false) return", "an empty or unrelated file"],
     [
       "a failed run forgets the access that it had to end",
@@ -13,8 +14,20 @@ export const PROVISIONING_BUGS: readonly UnitTestBug[] = [
       "after a failed one ends",
     ],
   ]),
-  ...disabledGuards("src/host/provisioning/root-accounts.ts", "test/host/provisioning/root-accounts.test.ts", [
+  ...disabledGuards("src/frontends/iam/users/root-accounts.ts", "test/host/provisioning/root-accounts.test.ts", [
     ["a replaced root key keeps its service accounts", "{ isEnabled: false }", "{}", "another access key"],
+    ["a revoked root key keeps its service accounts", "if (!isRoot) return", "if (true) return", "revoking the root key"],
+  ]),
+  ...disabledGuards("src/host/backup/settings/identities.ts", "test/host/backup/restore/identities.test.ts", [
+    ["a restore gives another root key the saved service accounts", "hasSavedRoot ? [] :", "true ? [] :", "of the root key"],
+  ]),
+  ...disabledGuards("src/host/provisioning/start-record.ts", "test/host/provisioning/starts.test.ts", [
+    [
+      "a flag without :public leaves the bucket public",
+      "if (before === PUBLIC) return",
+      "if (false) return",
+      "closes the bucket once",
+    ],
   ]),
   ...disabledGuards("src/cli/provisioning/source.ts", "test/cli/provisioning/declaration.test.ts", [
     [

@@ -1,7 +1,9 @@
-/** What becomes of the root key's service accounts when that key is replaced. */
+/** What becomes of the root key's service accounts when that key is replaced or revoked. */
 import { expect, test } from "bun:test";
+import { ROOT_ACCOUNT } from "../../../src/core/cluster/accounts.ts";
 import { addServiceAccount, addUser, ensureRootUser, ROOT_USER } from "../../../src/frontends/iam/users/changes.ts";
-import { provision } from "../../../src/host/provisioning/provision.ts";
+import { revokingRootAccounts } from "../../../src/frontends/iam/users/root-accounts.ts";
+import { NO_LOG, provision } from "../../../src/host/provisioning/provision.ts";
 import { startProvisioned } from "../../cli/provisioning/store.ts";
 
 const keyOf = (accessKey: string, secretKey = `secret-of-${accessKey}`) => ({ accessKey, secretKey });
@@ -37,3 +39,17 @@ test.concurrent.each([false, true])(
     expect(await store.status(keyOf("of-root"), "GET", "/")).toBe(200);
   },
 );
+
+test("revoking the root key disables its service accounts, and a revocation that is refused does not", async () => {
+  await using store = await startProvisioned({ isSecure: true });
+  const { target } = store;
+  await provision(target, { rootKey: keyOf("first-root") });
+  await store.users.change(ensureRootUser(), addServiceAccount(ROOT_USER, "of-root", keyOf("of-root")));
+  const isEnabled = async () => (await store.exported()).tables["service-accounts"]["of-root"].enabled !== false;
+  const revoke = () => revokingRootAccounts(target, NO_LOG, ROOT_ACCOUNT, () => target.client.removeAccount(ROOT_ACCOUNT));
+  await revoke();
+  expect(await isEnabled()).toBe(false);
+  await store.users.setEnabled("of-root", true);
+  await expect(revoke()).rejects.toThrow();
+  expect(await isEnabled()).toBe(true);
+});

@@ -13,7 +13,7 @@ import { accountRow, type ListedAccount, printAccounts, printNewKey } from "../.
 import type { Output } from "../../output/output.ts";
 import type { CommandGroup } from "../../parsing/verb.ts";
 import { CreateAccountCommand } from "../s3/account-flags.ts";
-import { createKey, openKeyStore, protectUserSecrets, warnIfRootKey } from "../s3/key.ts";
+import { createKey, openKeyStore, protectUserSecrets, revoking, warnIfRootKey } from "../s3/key.ts";
 import { TokenCredentialCommand } from "./token-credential.ts";
 
 class TokenCreateCommand extends CreateAccountCommand {
@@ -112,7 +112,7 @@ class TokenRevokeCommand extends ClientCommand {
     const { name, role } = await this.withClient(async (client) => {
       const isNode = namesDisk(this.name) || nodesAt(client.map, this.name).length > 0;
       const name = isNode ? nodeName(parseNodeSelector(this.name)(client.map)) : this.name;
-      return { name, role: await revoke(client, name) };
+      return { name, role: await revoking(client, output, name, () => revoke(client, name)) };
     });
     if (role === "datanode") {
       const { token } = await this.withClient((client) => newToken(client, this.addresses(), forDataNodes()));

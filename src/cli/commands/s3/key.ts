@@ -74,6 +74,7 @@ class KeyRevokeCommand extends ClientCommand {
   static override usage = Command.Usage({
     details: `
       Revokes the key that \`qdfs key ls\` shows under NAME. Within a second, gateways reject it, and the presigned URLs that it signed.
+      Revoking the root key also disables its service accounts.
     `,
     examples: [["Revoke a key", "$0 key revoke camera"]],
   });
@@ -86,7 +87,7 @@ class KeyRevokeCommand extends ClientCommand {
   override async run(output: Output): Promise<Exit> {
     await this.withClient(async (client) => {
       if (!this.force) await protectUserSecrets(client, this.name);
-      await (await openKeyStore(client)).revoke(this.name);
+      await revoking(client, output, this.name, async () => (await openKeyStore(client)).revoke(this.name));
     });
     output.notice(`the key ${this.name} is revoked`);
     warnIfRootKey(output, this.name);
@@ -133,9 +134,23 @@ export async function protectUserSecrets(client: Client, revoked: string): Promi
   await requireKeepsUserSecrets(client, realRuntime("quiet"), revoked);
 }
 
+/** Runs `revoke`, and ends what depends on the account with this name. */
+export async function revoking<Result>(
+  client: Client,
+  output: Output,
+  name: string,
+  revoke: () => Promise<Result>,
+): Promise<Result> {
+  const [{ revokingRootAccounts }, { realRuntime }] = await Promise.all([
+    import("../../../frontends/iam/users/root-accounts.ts"),
+    import("../../../adapters/runtime/runtime.ts"),
+  ]);
+  return await revokingRootAccounts({ client, runtime: realRuntime("quiet") }, output, name, revoke);
+}
+
 /** Revoking the root key is allowed, because it may have been stolen. But its name does not show what it is. */
 export function warnIfRootKey(output: Output, name: string): void {
   if (!isRootAccount(name)) return;
-  const message = `${name} was the root key. Its clients and links are now refused, and the Allow statements of its bucket policies no longer apply. Its service accounts still work. The next start makes a configured root key valid again, so if it was stolen, configure another access key and secret first, or empty the Secret in which the Helm chart has generated it. A server replaces a key that it has generated`;
+  const message = `${name} was the root key. Its clients and links are now refused, and the Allow statements of its bucket policies no longer apply. The next start makes a configured root key valid again, so if it was stolen, configure another access key and secret first, or empty the Secret in which the Helm chart has generated it. A server replaces a key that it has generated`;
   output.warning(message, { name, rootKey: true, message });
 }

@@ -11,6 +11,7 @@ import { type ListedKey, S3Keys } from "../../iam/keys/s3-keys.ts";
 import { shareLink } from "../../iam/keys/share-link.ts";
 import { createS3Key, requireKeepsUserSecrets } from "../../iam/users/account.ts";
 import { ROOT_USER } from "../../iam/users/changes.ts";
+import { revokingRootAccounts } from "../../iam/users/root-accounts.ts";
 import { validateBucket } from "../buckets/buckets.ts";
 import type { Keys, Link, NewKey, SharingEndpoint, TemporaryKey } from "../models/model.ts";
 import type { ConsoleRequest, UncheckedRequest } from "../requests/call.ts";
@@ -53,7 +54,7 @@ export async function revokeKey(request: ConsoleRequest, name: string): Promise<
   if ((await managedKeys(request)).some((key) => key.name === name && key.accessKey === request.gateway?.accessKey))
     throw new QdfsError("WRONG_STATE", "You are signed in with this key. To end it, start qdfs with another one.");
   await requireKeepsUserSecrets(request.client, request.runtime, name);
-  await openKeyStore(request).revoke(name);
+  await revokingRootAccounts(request, { warning() {} }, name, () => openKeyStore(request).revoke(name));
   return {};
 }
 

@@ -109,7 +109,7 @@ export function webhookWarnings({ saved, present }: Stores, plans: readonly Buck
 export function identityWarnings(
   stores: Stores,
   usersAfter: Users,
-  { keys, added, leftOut }: IdentityPlan,
+  { keys, added, leftOut, disabled }: IdentityPlan,
   { withUsers, isSameStore }: Situation,
 ): readonly string[] {
   const { saved, present } = stores;
@@ -129,6 +129,9 @@ export function identityWarnings(
     withUsers &&
       roots.length > 0 &&
       `the root key ${someOf(roots)} is not in the backup. If programs use it or policies name it, start the server with that key`,
+    withUsers &&
+      disabled.length > 0 &&
+      `this store lacks the saved root key, so that key's service accounts return disabled: ${someOf(disabled)}. To keep one, run: qdfs user enable ACCESS_KEY`,
     strangers.length > 0 &&
       `this store has users or keys of its own, whose rights also apply to the restored files: ${someOf(strangers)}`,
     ownProviders.length > 0 &&

@@ -10,6 +10,7 @@ import { ENTRIES } from "../../../frontends/iam/users/encoding.ts";
 import { parseExportFile } from "../../../frontends/iam/users/export-file.ts";
 import { type MergedUsers, mergeUsers } from "../../../frontends/iam/users/merge.ts";
 import type { ProviderSummary, Users } from "../../../frontends/iam/users/model.ts";
+import { enabledRootAccounts } from "../../../frontends/iam/users/root-accounts.ts";
 import { restoreRevocations } from "../../../frontends/iam/users/sign-ins.ts";
 import type { Administrator } from "../../provisioning/administrator.ts";
 import { statementsOf } from "./bucket-access.ts";
@@ -28,6 +29,8 @@ export interface IdentityPlan {
   /** Carries the plan out on the stored users, which also have the IDs and providers that a backup leaves out. */
   applyTo(stored: Users): Users;
   readonly changesUsers: boolean;
+  /** The service accounts of the saved root key that are restored as disabled ones, because the store has another root key. */
+  readonly disabled: readonly string[];
   /** Undefined if no entry of the store yields. */
   readonly rules: YieldRules | undefined;
 }
@@ -90,16 +93,32 @@ export async function planIdentities(
   }
   const context = { nowMs, random: runtime.random, isS3Key: (name: string) => keyNames.has(name) };
   const before = usersIn(present);
-  const merged = merge(before, saved, rules, context);
+  const hasSavedRoot =
+    saved.rootKeys.length === 0 || saved.rootKeys.some((key) => present.rootKeys.some((own) => own.accessKey === key.accessKey));
+  // An account that the owner has enabled since an earlier restore stays enabled.
+  const isEnabledHere = (accessKey: string): boolean => before.serviceAccounts.get(accessKey)?.isEnabled === true;
+  const disabled = hasSavedRoot ? [] : enabledRootAccounts(usersIn(saved)).filter((accessKey) => !isEnabledHere(accessKey));
+  const merged = merge(before, saved, { rules, disabled }, context);
   const countKeys = ({ users, serviceAccounts }: Users): number => users.size + serviceAccounts.size;
   const changesUsers = Object.values(merged.added).some(Boolean) || countKeys(merged.users) < countKeys(before);
-  const applyTo = (stored: Users): Users => merge(stored, saved, rules, context).users;
-  return { ...merged, keys, rules, applyTo, changesUsers, leftOut: [...leftOut, ...merged.leftOut] };
+  const applyTo = (stored: Users): Users => merge(stored, saved, { rules, disabled }, context).users;
+  return { ...merged, keys, rules, disabled, applyTo, changesUsers, leftOut: [...leftOut, ...merged.leftOut] };
 }
 
-function merge(present: Users, saved: SavedSettings, rules: YieldRules | undefined, context: ChangeContext): MergedUsers {
-  if (rules === undefined) return mergeUsers(present, usersIn(saved), context);
-  return replaceDeclared(present, usersIn(saved), rules, context);
+function merge(
+  present: Users,
+  saved: SavedSettings,
+  { rules, disabled }: Pick<IdentityPlan, "rules" | "disabled">,
+  context: ChangeContext,
+): MergedUsers {
+  const all = usersIn(saved);
+  const serviceAccounts = new Map(all.serviceAccounts);
+  for (const accessKey of disabled) {
+    const account = serviceAccounts.get(accessKey);
+    if (account !== undefined) serviceAccounts.set(accessKey, { ...account, isEnabled: false });
+  }
+  const users = { ...all, serviceAccounts };
+  return rules === undefined ? mergeUsers(present, users, context) : replaceDeclared(present, users, rules, context);
 }
 
 /** The users come last and in one write, so a store that has users has got all keys. Returns what else had to be left out. */
@@ -115,7 +134,7 @@ export async function restoreIdentities(
   if (!plan.changesUsers) return [];
   let leftOut: readonly string[] = [];
   await users.change((before, context) => {
-    const merged = merge(before, saved, plan.rules, context);
+    const merged = merge(before, saved, plan, context);
     leftOut = merged.leftOut;
     return merged.users;
   });

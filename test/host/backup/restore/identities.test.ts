@@ -2,7 +2,17 @@
 import { expect, test } from "bun:test";
 import { claimOf, emptyRecord, provisionRegister, withClaims } from "../../../../src/frontends/buckets/provision-record.ts";
 import { readUsers } from "../../../../src/frontends/iam/users/administration.ts";
-import { addToGroup, addUser, attachPolicies, putPolicy, setUserEnabled } from "../../../../src/frontends/iam/users/changes.ts";
+import {
+  addServiceAccount,
+  addToGroup,
+  addUser,
+  attachPolicies,
+  ensureRootUser,
+  putPolicy,
+  ROOT_USER,
+  setUserEnabled,
+  updateServiceAccount,
+} from "../../../../src/frontends/iam/users/changes.ts";
 import { NO_USERS } from "../../../../src/frontends/iam/users/model.ts";
 import { BUILT_IN_POLICIES } from "../../../../src/frontends/iam/users/named-policies.ts";
 import { situationOf } from "../../../../src/host/backup/restore/situation.ts";
@@ -33,6 +43,26 @@ test.each([
   const plan = await planIdentities(admin, settingsWith({ ...SECURE, ...saved }), settingsWith(present), undefined);
   expect(plan.keys).toHaveLength(restoredCount);
   expect(plan.leftOut).toHaveLength(leftOutCount);
+});
+
+const rootCalled = (accessKey: string) => ({ rootKeys: [{ name: accessKey, accessKey }] });
+const rootAccount = (isEnabled: boolean) =>
+  usersWith(
+    ensureRootUser(),
+    addServiceAccount(ROOT_USER, "of-root", { secretKey: "secret-of-root" }),
+    updateServiceAccount("of-root", { isEnabled }),
+  );
+
+test.each([
+  ["has the same root key", rootCalled("first"), true],
+  ["has another one", rootCalled("second"), false],
+  ["has another one, and was restored before", { ...rootCalled("second"), users: rootAccount(false) }, false],
+  ["has another one, and has enabled it since", { ...rootCalled("second"), users: rootAccount(true) }, true],
+])("a saved service account of the root key, if the store %s", async (_, present, isEnabled) => {
+  const admin = { client: { timeMs: () => NOW_MS }, runtime: CONTEXT };
+  const saved = settingsWith({ ...rootCalled("first"), users: rootAccount(true) });
+  const { users, leftOut } = await planIdentities(admin, saved, settingsWith(present), undefined);
+  expect([users.serviceAccounts.get("of-root").isEnabled, leftOut]).toEqual([isEnabled, []]);
 });
 
 const [OLD, SAVED, NEW] = ["the-old-secret", "the-saved-secret", "the-new-secret"];

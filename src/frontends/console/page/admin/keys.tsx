@@ -154,7 +154,7 @@ function OneKey({ listed, onRevoke }: { readonly listed: Key; readonly onRevoke:
         >
           <p>
             Clients and presigned URLs that use this key stop working. Bucket policies that it has stored no longer allow
-            anything.
+            anything.{isRoot && " Its service accounts are disabled."}
           </p>
         </ConfirmButton>
       )}
