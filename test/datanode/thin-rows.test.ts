@@ -245,6 +245,18 @@ test("an accepted loss of too many shards ends, and the file can be written agai
   expectBecomes(2);
 });
 
+test("the consent that is asked for says that old small files are lost, if they are", async () => {
+  await startThin({ ...FOUR, nodes: 7 });
+  const dead = replicas().slice(0, 3);
+  for (const node of dead) cluster.crash(node);
+  cluster.runtime.advance(15_000);
+  const vacate = (nodes) => cluster.until(cluster.superNode.vacate({ nodes, dryRun: false, acceptLoss: false, cancel: false }));
+  await expect(vacate(dead)).rejects.toThrow("have too few shards left, however old they are");
+  cluster.restart(dead[2] ?? 0);
+  cluster.runtime.advance(15_000);
+  expect(await vacate(dead.slice(0, 2))).toEqual({ losing: 0, shardLoss: "" });
+});
+
 test("shards do not count as lost while a replica is silent", async () => {
   await startThin();
   for (const node of [2, 3, 4]) cluster.crash(node);

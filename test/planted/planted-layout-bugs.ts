@@ -5,12 +5,7 @@ const AUTO_TEST = "test/cli/automatic-layout.test.ts";
 
 export const LAYOUT_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/core/cluster/capacity/protection.ts", "test/core/cluster/protection.test.ts", [
-    [
-      "one machine of three gets so many replicas that it is needed",
-      "Math.max(...inHost) > spare",
-      "false",
-      "the real placement",
-    ],
+    ["one machine of three gets so many replicas that it is needed", "inHost > spare", "false", "the real placement"],
     ["one zone of three gets so many replicas that it is needed", "&& inZone > spare", "&& false", "the real placement"],
   ]),
   ...disabledGuards("src/core/cluster/capacity/protection.ts", AUTO_TEST, [

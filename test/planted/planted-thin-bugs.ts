@@ -52,7 +52,11 @@ export const THIN_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/core/cluster/capacity/thin-rows.ts", UNIT_TEST, [
     ["P75: thin rows survive fewer losses than the code", "|| storage.m >= w", ""],
     ["P75: an upgrade thins the rows of an existing store", "!storage?.codesSmallFiles", "!storage"],
+    ["P75: small files are lost with one of two zones", "lostWithDomain(map, n) > n - k", "false"],
     ["P76: W replicas have too few shards", "Math.min(n - w + 1, w)", "n - w + 1"],
+  ]),
+  ...disabledGuards("src/supernode/rebalancing/leaving.ts", TEST, [
+    ["P77: a consent to a loss does not mention old small files", "smallFileLossWithout(map, numbers)", '""', "is asked for"],
   ]),
   ...disabledGuards("src/datanode/reconciler/reconciler.ts", TEST, [
     ["P76: a migration counts a shard of another k", 'configuration, "fitting")', 'configuration, "all")', "ends only when"],

@@ -83,7 +83,9 @@ describe("a DataNode with shards", () => {
     cluster.crashSuperNode();
     for (const node of [2, 3]) cluster.crash(node);
     cluster.restartSuperNode();
-    await expect(cluster.until(client.leave(leaving(1, LeaveStep.REMOVE_DEAD)))).rejects.toThrow("large files may be lost");
+    await expect(cluster.until(client.leave(leaving(1, LeaveStep.REMOVE_DEAD)))).rejects.toThrow(
+      "erasure-coded files may be lost",
+    );
   });
 
   test("is given up as dead only with consent if stripes would have fewer than k shards", async () => {
@@ -101,7 +103,9 @@ describe("a DataNode with shards", () => {
     cluster.crash(3);
     cluster.runtime.advance(8_000);
     expect((await statusOf(cluster)).storage?.unreadable).toBeGreaterThan(0);
-    await expect(cluster.until(client.leave(leaving(1, LeaveStep.REMOVE_DEAD)))).rejects.toThrow("large files may be lost");
+    await expect(cluster.until(client.leave(leaving(1, LeaveStep.REMOVE_DEAD)))).rejects.toThrow(
+      "erasure-coded files may be lost",
+    );
     const { events } = await cluster.superNode.events({ after: 0, limit: 100, sinceMs: 0 });
     expect(events.map(({ kind }) => kind)).toEqual(
       expect.arrayContaining(["storage-changing", "storage-changed", "stripes-unreadable"]),

@@ -54,7 +54,7 @@ export function formatLeavePlan({ partitions, files, sizeBytes, shardBytes, expe
 export function formatLoss({ losing, shardLoss }: Pick<LeaveReply, "losing" | "shardLoss">, map?: ClusterMap): string {
   const what = map && writesEverywhere(map) ? "unacknowledged writes that clients have read" : "acknowledged writes";
   const writes = losing === 0 ? "" : `; ${what} may be lost in ${formatMany(losing, "partition")}`;
-  return `${writes}${shardLoss ? `; large files may be lost: ${shardLoss}` : ""}`;
+  return `${writes}${shardLoss ? `; erasure-coded files may be lost: ${shardLoss}` : ""}`;
 }
 
 /** The copies and shards that are still being made after DataNodes have left. */

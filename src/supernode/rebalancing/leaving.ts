@@ -8,6 +8,7 @@ import { QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { andList } from "../../core/base/text.ts";
+import { smallFileLossWithout } from "../../core/cluster/capacity/thin-rows.ts";
 import { placeable, standingOf } from "../../core/cluster/map/standing.ts";
 import { whyNotReplaceable } from "../../core/cluster/membership/auto-replacement.ts";
 import {
@@ -146,7 +147,7 @@ export class LeavingNodes {
   }
 
   /**
-   * Explains why large files may be lost without these DataNodes. Empty if they are safe.
+   * Explains why erasure-coded files may be lost without these DataNodes. Empty if they are safe.
    * @throws QdfsError WRONG_STATE with the detail `isSafetyUnknown` if that is not known yet, and a decision depends on it
    */
   #shardLoss(map: ClusterMap, numbers: readonly NodeNumber[], acceptLoss: boolean): string {
@@ -154,7 +155,7 @@ export class LeavingNodes {
     const loss = numbers.map((number) => storage.lossWithout(map, number)).find((why) => why !== "") ?? "";
     const isDecided = acceptLoss || numbers.every((number) => standingOf(requireMember(map, number)) === Standing.DEAD);
     const doubt = isDecided ? "" : storage.doubtAbout(map, loss);
-    if (doubt === "") return loss;
+    if (doubt === "") return [loss, smallFileLossWithout(map, numbers)].filter(Boolean).join("; ");
     const what = `it is not known yet whether all large files are safe without ${andList(numbers.map(nodeName))}`;
     throw new QdfsError("WRONG_STATE", `${what}, because ${doubt}. Try again in a minute`, { isSafetyUnknown: true });
   }
@@ -245,7 +246,7 @@ function refuseLoss(map: ClusterMap, nodes: readonly NodeNumber[], { losing, sha
   if (shardLoss !== "")
     throw new QdfsError(
       "WRONG_STATE",
-      `large files may be lost: ${shardLoss}. Start other DataNodes first, or use --accept-loss`,
+      `erasure-coded files may be lost: ${shardLoss}. Start other DataNodes first, or use --accept-loss`,
     );
   if (losing > 0) throw new QdfsError("WRONG_STATE", formatLoss(map, nodes, losing), { losing });
 }

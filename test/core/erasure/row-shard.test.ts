@@ -6,6 +6,7 @@ import { noteAnswer } from "../../../src/core/access/audit-events.ts";
 import { checksumOf } from "../../../src/core/base/checksum.ts";
 import { archivedName, bucketName, partName, USERS, uploadName } from "../../../src/core/base/register-name.ts";
 import { inlineLimitOf } from "../../../src/core/cluster/capacity/inline-limit.ts";
+import { nodesOn, planProtection } from "../../../src/core/cluster/capacity/protection.ts";
 import { codeFor } from "../../../src/core/cluster/capacity/storage.ts";
 import { holdsUserContent, thinPiecesOf, thinPlaceOf } from "../../../src/core/cluster/capacity/thin-rows.ts";
 import { combineSlowly, interpolateShards } from "../../../src/core/erasure/reed-solomon.ts";
@@ -75,6 +76,22 @@ test("thin rows survive as many losses as the quorum and the code, and W replica
   const layouts = [mapWith([4, 3], 2), mapWith([5, 3], 2), mapWith([9, 5], 4), mapWith([5, 3], 1), mapWith([5, 2], 1)];
   expect(layouts.map(thinPiecesOf)).toEqual([2, 3, 5, 3, 2]);
   expect([mapWith([3, 2], 2), mapWith([3, 3], 2), mapWith([5, 3], 2, { name: "adaptive" })].map(thinPiecesOf)).toEqual([1, 1, 1]);
+});
+
+test("rows stay whole if they would be lost with a zone or a host that the stripes survive", () => {
+  const inZones = (zones: string) => [...zones].map((zone) => ({ zone }));
+  const onHosts = (hosts: string) => [...hosts].map((hostId) => ({ hostId }));
+  const pieces = (disks, failures: number, planned = disks) => {
+    const { quorum, codes } = planProtection(planned, { failures });
+    return thinPiecesOf({ policy: quorum, nodes: nodesOn(disks), storage: { ...codes[0], codesSmallFiles: true } } as ClusterMap);
+  };
+  expect([pieces(inZones("aaabbb"), 2), pieces(inZones("aaaabbbb"), 3), pieces(inZones("aaaaaabbbbbb"), 4)]).toEqual([1, 1, 1]);
+  expect([pieces(inZones("aabb"), 2), pieces(inZones("aabbcc"), 2), pieces(inZones("aaaabbbbcccc"), 4)]).toEqual([2, 3, 5]);
+  expect([pieces(onHosts("aaaaaa"), 2), pieces(onHosts("aabbcc"), 2), pieces(onHosts("aaabbb"), 2, inZones("aaabbb"))]).toEqual([
+    3, 3, 1,
+  ]);
+  // The 4+2 of one machine does not fit two, so whole rows would only cost space until a third has joined.
+  expect(pieces(onHosts("aaaaaabbbbbb"), 2, onHosts("aaaaaa"))).toBe(3);
 });
 
 test("a code that an earlier release has set keeps its layout", () => {

@@ -15,6 +15,7 @@ import { shellCommand } from "../../../core/base/shell.ts";
 import { andList } from "../../../core/base/text.ts";
 import { formatCopies, formatMany } from "../../../core/base/units.ts";
 import { AUTO_COMMAND } from "../../../core/cluster/capacity/protection-advice.ts";
+import { smallFileLossWithout } from "../../../core/cluster/capacity/thin-rows.ts";
 import type { ObservedMap } from "../../../core/cluster/health/health.ts";
 import { hostOf } from "../../../core/cluster/map/hosts.ts";
 import { deadOf, writesEverywhere } from "../../../core/cluster/map/standing.ts";
@@ -168,6 +169,7 @@ function formatPlan(plan: RecoveryPlan, lost: readonly string[], map: ClusterMap
   const { partitions, policy } = map;
   const writes = writesEverywhere(map) && !plan.onlySuperNodes ? "Unacknowledged" : "Acknowledged";
   const { losing, losingShards, quorum } = plan;
+  const smallFiles = smallFileLossWithout(map, plan.lostNodes);
   const some = (count: number): string => (count === partitions.length ? "any partition" : formatMany(count, "partition"));
   return [
     `${andList(lost)} ${lost.length === 1 ? "does" : "do"} not answer, and would be given up permanently`,
@@ -180,6 +182,7 @@ function formatPlan(plan: RecoveryPlan, lost: readonly string[], map: ClusterMap
         : "The survivors have every acknowledged write, except what damage to their own disks has destroyed"
       : `${writes} writes and deletes that had not reached the survivors may be lost, in ${some(losing)}`,
     ...(losingShards > 0 ? [`Erasure-coded files are lost if they have a chunk in ${some(losingShards)}`] : []),
+    ...(smallFiles === "" ? [] : [`Besides, ${smallFiles}`]),
     ...(quorum.n < policy.n ? [`Each file then has ${formatCopies(quorum.n)} instead of ${policy.n}`] : []),
   ].join(". ");
 }

@@ -5,6 +5,7 @@
  * are N, else disks. A stripe must survive the same, so no domain holds more than m/(W-1) of its shards. Copies also survive one
  * of two zones or hosts. So of several zones or hosts, none holds more than m shards.
  */
+import { sumBy } from "../../base/arithmetic.ts";
 import { type ClusterMap, type Node, Standing } from "../../wire/generated/messages.ts";
 import { hostOf } from "../map/placement.ts";
 import { placeable, standingOf } from "../map/standing.ts";
@@ -77,4 +78,19 @@ export function whyCodeDoesNotFit(map: Members, code: Code): string | undefined 
     .filter((domain) => limits[domain] < k + m)
     .map((domain) => `${limits[domain]} in each of the ${countDomains(map, domain)} ${domain}s`);
   return `${k}+${m} has ${k + m} shards, and only ${fillable} find a DataNode: to survive what copies survive, there may be at most ${rules.join(", and ")}`;
+}
+
+/** The most of a partition's `n` replicas that one zone gets, and that one host gets. */
+export function mostReplicasIn(nodes: readonly Node[], n: number): Omit<ShardLimits, "disk"> {
+  const zones = [...Map.groupBy(nodes, ({ zone }) => zone).values()];
+  const inZone = mostInOne(zones, n);
+  return { zone: inZone, host: Math.max(...zones.map((zone) => mostInOne([...Map.groupBy(zone, hostOf).values()], inZone))) };
+}
+
+/** The most of `count` replicas that one group gets when the groups take turns, as they do in map/placement.ts. */
+function mostInOne(groups: readonly (readonly Node[])[], count: number): number {
+  const placed = (turns: number): number => sumBy(groups, ({ length }) => Math.min(length, turns));
+  let turns = 1;
+  while (placed(turns) < Math.min(count, placed(count))) turns++;
+  return turns;
 }

@@ -4,17 +4,16 @@
  * W = m+1, so an acknowledged write survives m disks that are lost at once. N = 2m+1, or all disks if there are fewer, and
  * R = N-m. Chunks get the roomiest code with m parity shards.
  */
-import { sumBy } from "../../base/arithmetic.ts";
 import { formatMany } from "../../base/units.ts";
 import { PARITY_SHARDS_MAX } from "../../limits.ts";
 import { type ClusterMap, type Launch, type Node, NodeState } from "../../wire/generated/messages.ts";
 import { isCode } from "../../wire/stripe.ts";
-import { countHosts, hostOf } from "../map/placement.ts";
+import { countHosts } from "../map/placement.ts";
 import { placeable } from "../map/standing.ts";
 import { superNodesFor } from "../map/supernodes.ts";
 import { isOwnersQuorum } from "../quorum/quorum-source.ts";
 import { parseQuorumSpec, type QuorumSpec, quorumName, REPLICAS_DEFAULT } from "../quorum/quorum-spec.ts";
-import { promisedCopies, whyCodeDoesNotFit } from "./domains.ts";
+import { mostReplicasIn, promisedCopies, whyCodeDoesNotFit } from "./domains.ts";
 import type { Code } from "./storage.ts";
 
 /** How many disks may fail by default, from each number of disks on. Fewer disks get copies. */
@@ -145,16 +144,7 @@ function findObstacle(disks: readonly Disk[], nodes: readonly Node[], m: number,
 /** Whether one of three or more zones or machines would get so many replicas that the others lack a quorum. */
 export function findIndispensable(nodes: readonly Node[], { n, w, r }: QuorumSpec): "zone" | "machine" | undefined {
   const spare = n - Math.max(w, r);
-  const zones = [...Map.groupBy(nodes, ({ zone }) => zone).values()];
-  const inZone = mostInOne(zones, n);
-  if (zones.length >= DOMAINS_MIN && inZone > spare) return "zone";
-  const inHost = zones.map((zone) => mostInOne([...Map.groupBy(zone, hostOf).values()], Math.min(inZone, zone.length)));
-  return countHosts(nodes) >= DOMAINS_MIN && Math.max(...inHost) > spare ? "machine" : undefined;
-}
-
-/** The most of `count` replicas that one group gets when the groups take turns, as they do in map/placement.ts. */
-function mostInOne(groups: readonly (readonly Node[])[], count: number): number {
-  let turns = 1;
-  while (sumBy(groups, ({ length }) => Math.min(length, turns)) < count) turns++;
-  return turns;
+  const { zone: inZone, host: inHost } = mostReplicasIn(nodes, n);
+  if (new Set(nodes.map(({ zone }) => zone)).size >= DOMAINS_MIN && inZone > spare) return "zone";
+  return countHosts(nodes) >= DOMAINS_MIN && inHost > spare ? "machine" : undefined;
 }

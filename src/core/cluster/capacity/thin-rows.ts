@@ -2,10 +2,13 @@
 
 import type { NodeNumber, Path } from "../../base/ids.ts";
 import { fileOf, isUpload } from "../../base/register-name.ts";
+import { formatMany, formatRoundSize } from "../../base/units.ts";
 import type { ClusterMap, Configuration, Policy } from "../../wire/generated/messages.ts";
+import { deadOf, placeable } from "../map/standing.ts";
 import { ADAPTIVE } from "../quorum/quorum-spec.ts";
+import { countDomains, mostReplicasIn, whyCodeDoesNotFit } from "./domains.ts";
 
-type Layout = Pick<ClusterMap, "storage" | "policy">;
+type Layout = Pick<ClusterMap, "storage" | "policy" | "nodes">;
 
 /** A shard has a header, so it would not be shorter than tiny content. */
 const THIN_BYTES_MIN = 32;
@@ -20,9 +23,27 @@ const INLINE_LIMIT_SHARE = 8;
  * snapshot (P39), are enough. Apart from 1, k must depend only on the set: replicas with different maps of one configuration
  * would otherwise make shards that do not fit together. An adaptive quorum would convert all rows with each of its changes.
  */
-function piecesWith({ storage, policy }: Layout, n: number, w: number): number {
+function piecesWith(map: Layout, n: number, w: number): number {
+  const { storage, policy } = map;
   if (!storage?.codesSmallFiles || storage.m >= w || policy.name === ADAPTIVE) return 1;
-  return Math.min(n - w + 1, w);
+  const k = Math.min(n - w + 1, w);
+  return lostWithDomain(map, n) > n - k ? 1 : k;
+}
+
+/** The results of `lostWithDomain`, which every read and put of a small file needs. */
+const LOST_WITH_DOMAIN = new WeakMap<Layout, Map<number, number>>();
+
+/**
+ * How many of `n` replicas fail with a zone or a host whose loss the stripes survive, such as three of five in one of two zones.
+ * A code that does not fit the DataNodes makes no such promise.
+ */
+function lostWithDomain(map: Layout, n: number): number {
+  const compute = (): number => {
+    if (!map.storage || whyCodeDoesNotFit(map, map.storage) !== undefined) return 0;
+    const most = mostReplicasIn(placeable(map), n);
+    return Math.max(...(["zone", "host"] as const).map((domain) => (countDomains(map, domain) > 1 ? most[domain] : 0)));
+  };
+  return LOST_WITH_DOMAIN.getOrInsertComputed(map, () => new Map()).getOrInsertComputed(n, compute);
 }
 
 /** The k of thin rows once the quorum of the policy is in force, or 1 if small files stay whole copies. */
@@ -34,6 +55,19 @@ export function thinPiecesOf(map: Layout): number {
 export function thinPiecesIn(map: Layout, { sets }: Configuration): number {
   const set = sets.at(-1);
   return set === undefined ? 1 : piecesWith(map, set.nodes.length, set.w);
+}
+
+/** Says which thin rows have too few shards if these DataNodes never return. Empty if there are none. */
+export function smallFileLossWithout(map: ClusterMap, lost: readonly NodeNumber[]): string {
+  const dead = new Set([...deadOf(map), ...lost]);
+  const short = map.partitions.filter(({ sets: [from] }) => {
+    if (!from?.nodes.some((node) => lost.includes(node))) return false;
+    const k = piecesWith(map, from.nodes.length, from.w);
+    return k > 1 && from.nodes.filter((node) => !dead.has(node)).length < k;
+  });
+  if (short.length === 0) return "";
+  const from = formatRoundSize(thinBytesMin(map.policy));
+  return `in ${formatMany(short.length, "partition")}, small files from ${from} on have too few shards left, however old they are`;
 }
 
 export function thinBytesMin({ inlineLimitBytes }: Policy): number {
