@@ -2,6 +2,7 @@
  * A *route* carries the bytes of a chunk between two processes of one machine, past the socket. The request is still sent, so the
  * DataNode still checks permissions and commits the chunk. If the short way fails, the route sends the request as it was.
  */
+import type { BulkClient, CachedFile } from "../../core/ports.ts";
 import { type Allocate, HttpConnections, type HttpReply, type HttpRequest } from "../transport/http/connections.ts";
 import type { Link } from "../transport/links.ts";
 
@@ -20,6 +21,7 @@ export interface Transfer {
 export interface ChunkRoute {
   /** Undefined: the route declines, and leaves the transfer to the next one, or to the socket. */
   carry(transfer: Transfer): Promise<HttpReply> | undefined;
+  readonly cachedShard?: BulkClient["cachedShard"];
 }
 
 /** Whether a request for `target` to the DataNode at `http` may leave the socket. */
@@ -40,5 +42,9 @@ export class RoutedConnections extends HttpConnections {
       if (reply !== undefined) return await reply;
     }
     return await send(request);
+  }
+
+  override cachedShard(http: string, shard: string, start: number, sizeBytes: number): CachedFile | undefined {
+    return this.#routes.find((route) => route.cachedShard)?.cachedShard?.(http, shard, start, sizeBytes);
   }
 }

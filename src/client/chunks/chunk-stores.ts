@@ -1,4 +1,5 @@
 /** Transfers chunks to and from DataNodes, and measures each node to decide which to read from first and which to avoid. */
+import { NO_BYTES } from "../../core/base/bytes.ts";
 import { checksumOf, sha256 } from "../../core/base/checksum.ts";
 import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { codeOf, ignoreFailure, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
@@ -29,7 +30,7 @@ import {
   type Release,
   type Stripe,
 } from "../../core/wire/generated/messages.ts";
-import { isValidStripe, NO_HOLDER, shardName } from "../../core/wire/stripe.ts";
+import { isValidStripe, NO_HOLDER, shardBytesOf, shardName } from "../../core/wire/stripe.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Peers } from "../cluster/peers.ts";
 import { HolderHistory } from "./holder-history.ts";
@@ -294,8 +295,12 @@ export class ChunkStores {
     return await this.#fetch("fetch range", node, name, { range, allocate });
   }
 
-  /** Reads a shard or a range of it, without verifying it. Undefined if that fails or is late; the holder is then doubtful. */
-  async getOfShard(node: NodeNumber, shard: string, request: ShardRequest): Promise<Uint8Array | undefined> {
+  /**
+   * Reads `sizeBytes` of a shard, which are its `range` or all of it, without verifying them. Undefined if that fails or is late;
+   * the holder is then doubtful.
+   */
+  async getOfShard(node: NodeNumber, shard: string, request: ShardRequest, sizeBytes: number): Promise<Uint8Array | undefined> {
+    if (this.#offersCached(node, shard, request, sizeBytes)) return NO_BYTES;
     const abort = new AbortController();
     const reading = this.#timed(node, abort.signal, () =>
       this.#fetch("fetch shard", node, shard, { ...request, signal: abort.signal }),
@@ -306,6 +311,14 @@ export class ChunkStores {
       abort.abort();
       return undefined;
     });
+  }
+
+  /** Calls the request's `onCached` if its bytes can be read from this machine's page cache without asking their holder. */
+  #offersCached(node: NodeNumber, shard: string, { range, onCached }: ShardRequest, sizeBytes: number): boolean {
+    const http = onCached && this.#holder.map.nodes.find(({ number }) => number === node)?.http;
+    const file = http === undefined ? undefined : this.#bulk.cachedShard?.(http, shard, range?.start ?? 0, sizeBytes);
+    if (file !== undefined) onCached?.(file);
+    return file !== undefined;
   }
 
   /** The verified chunk, from its shards (P44). @throws as readStripe; CORRUPT also if the stripe belongs to another chunk */
@@ -323,8 +336,11 @@ export class ChunkStores {
       timers: this.#runtime.timers,
       hedgeMs,
       ...into,
-      fetch: (place, allocate, signal, onCached) =>
-        this.#getShard(holderOf(place), shardName(chunk, stripe, place), hedgeMs, signal, { allocate, onCached }),
+      fetch: async (place, allocate, signal, onCached) => {
+        const [node, shard] = [holderOf(place), shardName(chunk, stripe, place)];
+        if (this.#offersCached(node, shard, { onCached }, shardBytesOf(stripe))) return NO_BYTES;
+        return await this.#getShard(node, shard, hedgeMs, signal, { allocate, onCached });
+      },
       isDoubtful: (place) => this.isDoubtful(holderOf(place)),
       onBad: (place) => {
         this.report(holderOf(place), shardName(chunk, stripe, place));

@@ -15,7 +15,7 @@ import { type NodeNumber, nodeName, type Path } from "../../core/base/ids.ts";
 import { type BufferPool, copyOf } from "../../core/base/memory/buffer-pool.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import type { OnCached } from "../../core/erasure/read-stripe.ts";
-import { RETRY_BASE_MS, RETRY_MAX_MS, TRANSFER_BUFFER_BYTES_MAX, UNAVAILABLE_TIMEOUT_MS } from "../../core/limits.ts";
+import { KIB, RETRY_BASE_MS, RETRY_MAX_MS, TRANSFER_BUFFER_BYTES_MAX, UNAVAILABLE_TIMEOUT_MS } from "../../core/limits.ts";
 import type { CachedChunk, CacheUse, ZeroCopyBytes, ZeroCopySource } from "../../core/ports.ts";
 import { EventQueue } from "../../core/routing/event-queue.ts";
 import { chunksFrom, type NamedChunk } from "../../core/wire/extents.ts";
@@ -40,6 +40,9 @@ export interface ChunkRead extends ByteRange, CacheUse {
   /** The reader is not expected to need the rest of the chunk, so only the range may be fetched. */
   readonly isIsolated?: boolean;
 }
+
+/** Each shard takes its own pipe and mapping, which cost more than copying a smaller one. */
+const ZERO_COPY_SHARD_BYTES_MIN = 256 * KIB;
 
 /** A placeholder signal for reads that cannot be aborted. */
 const NEVER_ABORTED = new AbortController().signal;
@@ -147,7 +150,8 @@ async function getOrDefer<Pages>(
     buffers.give(bytes);
     return await getChunk(ports, wanted, signal, buffers); // it also reports a damaged copy
   };
-  return { read, zeroCopy: () => zeroCopy?.(cached, start, end) };
+  const hasSmallShards = files.length > 1 && sizeBytes / files.length < ZERO_COPY_SHARD_BYTES_MIN;
+  return { read, zeroCopy: () => (hasSmallShards ? undefined : zeroCopy?.(cached, start, end)) };
 }
 
 /** The wanted part of a chunk, through the cache if there is one. */

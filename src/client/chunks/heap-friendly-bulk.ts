@@ -2,7 +2,7 @@
 
 import type { ChunkId } from "../../core/base/ids.ts";
 import { HeapCollector } from "../../core/base/memory/heap-collector.ts";
-import type { BulkClient, ChunkRequest, Clock, Receipt } from "../../core/ports.ts";
+import type { BulkClient, CachedFile, ChunkRequest, Clock, Receipt } from "../../core/ports.ts";
 
 export class HeapFriendlyBulkClient implements BulkClient {
   readonly #bulk: BulkClient;
@@ -22,6 +22,10 @@ export class HeapFriendlyBulkClient implements BulkClient {
     const bytes = await this.#bulk.getChunk(http, chunk, request);
     if (request?.allocate === undefined) this.#collector.moved(bytes.length);
     return bytes;
+  }
+
+  cachedShard(http: string, shard: string, start: number, sizeBytes: number): CachedFile | undefined {
+    return this.#bulk.cachedShard?.(http, shard, start, sizeBytes);
   }
 
   chunkDigest(http: string, chunk: ChunkId, signal?: AbortSignal): Promise<string> {

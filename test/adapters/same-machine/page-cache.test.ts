@@ -46,6 +46,7 @@ function started() {
   return Object.assign(state, {
     path,
     evict: () => evictFromCache(join(path, "..")),
+    cachedShard: (name: string, start: number, sizeBytes: number) => client.cachedShard(server.address, name, start, sizeBytes),
     get: (request?: ChunkRequest) => client.getChunk(server.address, CHUNK, request),
     [Symbol.dispose]: () => {
       client.close();
@@ -75,6 +76,21 @@ describe.if(read(otherFile, 0, new Uint8Array(1)))("with openat2 and RWF_NOWAIT"
     node.evict();
     const { fsRead } = process.resourceUsage();
     expect([files[0].read(target), process.resourceUsage().fsRead]).toEqual([false, fsRead]);
+  });
+
+  test("once a holder has named its directory, its cached shards need no request, but copies and evicted shards do", async () => {
+    using node = started();
+    const shard = `${CHUNK}-${"a".repeat(32)}-${"b".repeat(16)}`;
+    writeFileSync(join(node.path, "..", shard), BYTES, { flush: true });
+    expect(node.cachedShard(shard, 0, BYTES.length)).toBeUndefined();
+    await node.get();
+    const target = new Uint8Array(1_000);
+    expect(node.cachedShard(shard, 5_000, target.length).read(target)).toBe(true);
+    expect(BYTES.subarray(5_000, 6_000).equals(target)).toBe(true);
+    expect(node.cachedShard(CHUNK, 0, BYTES.length)).toBeUndefined();
+    expect(node.cachedShard(shard, 0, BYTES.length + 1)).toBeUndefined();
+    node.evict();
+    expect(node.cachedShard(shard, 0, BYTES.length)).toBeUndefined();
   });
 
   test("the socket is used for another machine, and if the DataNode names an evicted file, a wrong one or none", async () => {

@@ -13,7 +13,7 @@ import {
   HTTP_FAILURE_BYTES_MAX,
   KIB,
 } from "../../../core/limits.ts";
-import type { BulkClient, ChunkRequest, Credentials, Receipt, Runtime } from "../../../core/ports.ts";
+import type { BulkClient, CachedFile, ChunkRequest, Credentials, Receipt, Runtime } from "../../../core/ports.ts";
 import { CLUSTER_HEADER } from "../cluster-header.ts";
 import type { FetchRequest } from "../fetch-options.ts";
 import { HttpRequests, HttpTimeout, httpFailure } from "../http-requests.ts";
@@ -146,6 +146,10 @@ export class HttpBulkClient implements BulkClient {
     if (status === STRIPE_STATUS && readStripe !== undefined) return await readStripe(stripeCodec.decode(body));
     if (!isGood(status)) throw failureAt(http, status, Buffer.from(body).toString());
     return body;
+  }
+
+  cachedShard(http: string, shard: string, start: number, sizeBytes: number): CachedFile | undefined {
+    return this.#connections.cachedShard(http, shard, start, sizeBytes);
   }
 
   async chunkDigest(http: string, chunk: ChunkId, signal?: AbortSignal): Promise<string> {

@@ -127,6 +127,11 @@ async function readable(blob: Blob | SealedBlob, range?: ByteRange): Promise<Blo
   return range === undefined ? blob : blob.slice(range.start, range.end + 1);
 }
 
+/** The path of any shard is worth knowing, because it shows the client where the others are (page-cache-route.ts). */
+function isWorthOpening(name: string, sizeBytes: number): boolean {
+  return sizeBytes >= LOCAL_BYTES_MIN || isShardName(name);
+}
+
 async function get(
   chunk: ChunkId,
   request: Request,
@@ -157,7 +162,7 @@ async function get(
     return new Response(range === undefined ? String(sizeBytes) : `${sentBytes} ${range.start}`, { status: FILE_STATUS });
   const start = range?.start ?? 0;
   const path = stored instanceof Blob && request.method !== "HEAD" ? await prefetch?.(start, sentBytes) : undefined;
-  if (request.headers.has(ACCEPT_CACHED_HEADER) && path !== undefined && sentBytes >= LOCAL_BYTES_MIN)
+  if (request.headers.has(ACCEPT_CACHED_HEADER) && path !== undefined && isWorthOpening(chunk, sentBytes))
     return new Response(`${sentBytes} ${start} ${path}`, { status: FILE_STATUS });
   if (range === undefined) return new Response(blob, { headers });
   const partial = { ...headers, "content-range": `bytes ${range.start}-${range.end}/${sizeBytes}` };

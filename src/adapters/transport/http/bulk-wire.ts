@@ -29,7 +29,7 @@ export const ACCEPT_FILE_HEADER = "x-qdfs-accept-file";
 export const ACCEPT_CACHED_HEADER = "x-qdfs-accept-cached";
 /** The HTTP status (See Other) that tells the client to read the chunk's file. For a range, its body is `SIZE START`. */
 export const FILE_STATUS = 303;
-/** Smaller chunks always go through the socket, because opening their file would cost more than the copy. */
+/** Smaller copies always go through the socket, because opening their file would cost more than the transfer. */
 export const LOCAL_BYTES_MIN = 256 * KIB;
 /** Larger bodies are not passed through shared memory, because handling one at once would block the event loop for too long. */
 export const SHARED_BODY_BYTES_MAX = 16 * MIB;

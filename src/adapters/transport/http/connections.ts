@@ -8,7 +8,7 @@ import { NO_BYTES } from "../../../core/base/bytes.ts";
 import { unlessAborted } from "../../../core/base/concurrency/abort.ts";
 import { messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { HTTP_HEAD_BYTES_MAX } from "../../../core/limits.ts";
-import type { ChunkRequest } from "../../../core/ports.ts";
+import type { CachedFile, ChunkRequest } from "../../../core/ports.ts";
 import type { Link } from "../links.ts";
 import { requireOwnListener } from "../owner/owner.ts";
 import { connectTcp, type TcpSocket } from "../tcp.ts";
@@ -76,6 +76,11 @@ export class HttpConnections {
       }
     }
     return await this.#ask(await Connection.to(link, signal), link, request, allocate, signal);
+  }
+
+  /** See BulkClient.cachedShard. Sockets know of no files. */
+  cachedShard(_http: string, _shard: string, _start: number, _sizeBytes: number): CachedFile | undefined {
+    return undefined;
   }
 
   close(): void {
