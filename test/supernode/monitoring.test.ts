@@ -126,6 +126,18 @@ describe("the events", () => {
     expect(cluster.runtime.lines.filter((line) => line.includes("warn"))).toEqual([]);
   });
 
+  test("say that files cannot be read only once that is so", async () => {
+    const cluster = await ScriptedCluster.of(4, "n=4,w=3,r=2");
+    for (const number of [2, 3, 4]) {
+      cluster.node(number).reach = "unreachable";
+      await cluster.superNode.heartbeat(heartbeat(number, { leaving: true }));
+    }
+    expect(told(cluster).flatMap(({ words }) => (words.startsWith("some files") ? [words] : []))).toEqual([
+      "some files cannot be written: DataNodes were stopped",
+      "some files cannot be read or written: DataNodes were stopped",
+    ]);
+  });
+
   test("name full disks as the cause if all DataNodes are up", async () => {
     const cluster = await ScriptedCluster.of(3);
     for (const number of [2, 3]) await cluster.superNode.heartbeat(heartbeat(number, { freeBytes: 0 }));

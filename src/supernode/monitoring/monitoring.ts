@@ -1,5 +1,6 @@
 /** The history that a SuperNode keeps: load over time, and the event log. */
 import type { NodeNumber } from "../../core/base/ids.ts";
+import { isGone } from "../../core/cluster/map/standing.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { partitionStates } from "../../core/register/redundancy.ts";
 import type { EventStore } from "../../core/supernode-ports.ts";
@@ -17,13 +18,17 @@ import { NodeReports } from "./node-reports.ts";
 
 const NOBODY: NodeNumber = 0;
 
+/** What cannot be done with some files. */
+type Outage = "written" | "read or written";
+
 export class Monitoring {
   readonly events: EventLog;
   readonly #store: EventStore;
   readonly #hasLeft: (node: NodeNumber) => boolean;
   readonly #history: LoadHistory;
   readonly #reports: NodeReports;
-  #isAvailable: boolean;
+  #outage: Outage | undefined;
+  #hasServed: boolean;
   #isMoving = false;
 
   /** `map`: the first map of this process. `hasLeft`: whether a DataNode has announced its shutdown. */
@@ -33,7 +38,8 @@ export class Monitoring {
     this.events = events;
     this.#history = new LoadHistory(runtime.clock);
     this.#reports = new NodeReports(runtime.clock, this.events);
-    this.#isAvailable = isAvailable(map);
+    this.#outage = outageOf(map);
+    this.#hasServed = this.#outage === undefined;
   }
 
   started(version: string): void {
@@ -54,10 +60,13 @@ export class Monitoring {
     const members = new Set(map.nodes.map(({ number }) => number));
     this.#history.keep(members);
     this.#reports.keep(members);
-    const wasAvailable = this.#isAvailable;
-    this.#isAvailable = isAvailable(map);
-    if (wasAvailable && !this.#isAvailable) this.#recordOutage(map);
-    if (!wasAvailable && this.#isAvailable) this.events.record("files-available", NOBODY, "all files can be read and written");
+    const [before, outage] = [this.#outage, outageOf(map)];
+    this.#outage = outage;
+    if (outage !== before && outage === undefined)
+      this.events.record("files-available", NOBODY, "all files can be read and written");
+    // A cluster that is starting passes through these states, which is no news.
+    if (outage !== undefined && outage !== before && this.#hasServed) this.#recordOutage(map, outage);
+    this.#hasServed ||= outage === undefined;
     if (isMoving !== this.#isMoving && isMoving)
       this.events.record("rebalance-started", NOBODY, "partitions have started to move");
     if (isMoving !== this.#isMoving && !isMoving)
@@ -65,14 +74,13 @@ export class Monitoring {
     this.#isMoving = isMoving;
   }
 
-  #recordOutage({ nodes }: ClusterMap): void {
-    const away = nodes.filter(({ state }) => state !== NodeState.UP);
-    if (away.length === 0)
-      this.events.record("files-unavailable", NOBODY, "some files cannot be written: too few of their replicas have room");
+  #recordOutage(map: ClusterMap, outage: Outage): void {
+    const away = map.nodes.filter((node) => node.state !== NodeState.UP && !isGone(node));
+    const what = `some files cannot be ${outage}`;
+    if (away.length === 0) this.events.record("files-unavailable", NOBODY, `${what}: too few of their replicas have room`);
     else if (away.every(({ number }) => this.#hasLeft(number)))
-      this.events.record("files-stopped", NOBODY, "some files cannot be read or written: DataNodes were stopped");
-    else
-      this.events.record("files-unavailable", NOBODY, "some files cannot be read or written: too few of their replicas are up");
+      this.events.record("files-stopped", NOBODY, `${what}: DataNodes were stopped`);
+    else this.events.record("files-unavailable", NOBODY, `${what}: too few of their replicas are up`);
   }
 
   history(request: HistoryRequest): HistoryReply {
@@ -84,7 +92,8 @@ export class Monitoring {
   }
 }
 
-function isAvailable(map: ClusterMap): boolean {
+function outageOf(map: ClusterMap): Outage | undefined {
   const { unwritable, unreadable } = partitionStates(map);
-  return map.partitions.length > 0 && unwritable + unreadable === 0;
+  if (map.partitions.length === 0 || unreadable > 0) return "read or written";
+  return unwritable > 0 ? "written" : undefined;
 }
