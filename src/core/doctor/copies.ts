@@ -9,7 +9,16 @@ import { brokenLinks, lacksReplicas } from "../cluster/health/health.ts";
 import { isReplica } from "../cluster/map/map.ts";
 import { placeable } from "../cluster/map/standing.ts";
 import { addition, moreCopies, moreMachines } from "./disk-advice.ts";
-import { awayIn, exposures, hostExposures, type Outcome, outcomeOf, shortOf } from "./exposure.ts";
+import {
+  ANY_REQUEST,
+  awayIn,
+  exposures,
+  hostExposures,
+  type Outcome,
+  outcomeOf,
+  reachesOtherFiles,
+  shortOf,
+} from "./exposure.ts";
 import { DOCTOR_EXAMPLES_MAX, type DoctorFinding, finding, nodeList } from "./finding.ts";
 import type { FindingKind } from "./kinds.ts";
 import { wayOf } from "./launch.ts";
@@ -243,6 +252,7 @@ function formatExposure(observations: Observations, name: string, outcome: Outco
     ...(mayLose.length > lost.length ? [`the latest writes to ${formatPartition(observations, mayLose)} could be lost`] : []),
     ...(unreadable.length > 0 ? [`${formatPartition(observations, unreadable)} could not be read`] : []),
     ...(unwritable.length > 0 ? [`${formatPartition(observations, unwritable)} could not be written`] : []),
+    ...(reachesOtherFiles(observations.map, outcome) ? [ANY_REQUEST] : []),
   ];
   return parts.length === 0 ? "" : `${name}: ${parts.join("; ")}`;
 }

@@ -66,6 +66,16 @@ export function stoppedBy({ unreadable, unwritable }: Outcome): number {
   return new Set([...unreadable, ...unwritable]).size;
 }
 
+export const ANY_REQUEST = "any S3 request may fail";
+
+/**
+ * Whether a failure reaches further than the files of its partitions. Any partition may have the settings of a bucket, a user or
+ * a key, and a listing needs all of them.
+ */
+export function reachesOtherFiles({ partitions }: ClusterMap, { unreadable }: Outcome): boolean {
+  return unreadable.length > 0 && unreadable.length < partitions.length;
+}
+
 /** For each live node, the additional damage that its failure would cause. */
 export function exposures(map: ClusterMap, live: ReadonlySet<NodeNumber>): readonly Exposure[] {
   const added = additions(map, live);

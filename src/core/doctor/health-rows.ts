@@ -7,7 +7,15 @@ import { nodeOf } from "../cluster/map/map.ts";
 import { isMajority } from "../cluster/map/supernodes.ts";
 import { formatPlace, placeOf } from "../cluster/membership/places.ts";
 import { NodeState } from "../wire/generated/messages.ts";
-import { exposures, hasLastShards, hostExposures, LAST_SHARDS, type Outcome } from "./exposure.ts";
+import {
+  ANY_REQUEST,
+  exposures,
+  hasLastShards,
+  hostExposures,
+  LAST_SHARDS,
+  type Outcome,
+  reachesOtherFiles,
+} from "./exposure.ts";
 import {
   answering,
   filesIn,
@@ -121,7 +129,7 @@ function costOf(observations: Observations, outcome: Outcome): Cost {
     mayLose: mayLose.length,
     lost: lost.length,
     fewShards: outcome.fewShards.length,
-    words: formatOutcome(observations, outcome),
+    words: `${formatOutcome(observations, outcome)}${reachesOtherFiles(observations.map, outcome) ? `; ${ANY_REQUEST}` : ""}`,
   };
 }
 

@@ -165,7 +165,7 @@ function noneLeads(observations: Observations, members: readonly ObservedSuperNo
     const what = `no SuperNode leads, although a majority answers: one is about to take over, or they cannot reach each other. ${stands}`;
     return finding("no-leader", "warning", what, {
       examples,
-      fix: ["qdfs status   # should name a leader within seconds", ...starts],
+      fix: ["qdfs status   # should name a leader within seconds", ...new Set(starts)],
     });
   }
   const starting = startingSuperNodes(observations);
@@ -183,7 +183,7 @@ function noneLeads(observations: Observations, members: readonly ObservedSuperNo
     : `${packagedSuperNode(map) ?? superNodeStart(left.address)} --without-others   # only if they are permanently lost: stop the remaining ones, then start ${left.name} like this, once`;
   return finding("no-majority", "warning", `without ${names}, the SuperNodes have no majority. ${stands}`, {
     examples,
-    fix: [...starts, alone],
+    fix: [...new Set(starts), alone],
   });
 }
 

@@ -5,7 +5,7 @@ import { formatCount, formatFiles, formatMany, formatSize } from "../base/units.
 import { canHoldBytes } from "../cluster/capacity/total-space.ts";
 import { asReported } from "../cluster/health/health.ts";
 import { upIn } from "../cluster/map/up-nodes.ts";
-import { exposures, stoppedBy } from "../doctor/exposure.ts";
+import { ANY_REQUEST, exposures, reachesOtherFiles, stoppedBy } from "../doctor/exposure.ts";
 import { type Headline, statusHeadline } from "../doctor/headline.ts";
 import { type Tolerance, toleranceOf, withoutOutage } from "../register/tolerance.ts";
 import type { ClusterEvent, ClusterMap, HistoryReply, Rebalance, StatusReply } from "../wire/generated/messages.ts";
@@ -38,6 +38,8 @@ export interface TopNode {
   readonly catchingUp: number;
   /** Partitions that could not be read or written if it failed, too. Null: it is down. */
   readonly ifItDied: number | null;
+  /** Whether S3 requests for the files of other partitions could then fail, too, for lack of settings or users. */
+  readonly stopsOtherFiles: boolean;
 }
 
 export interface Top {
@@ -63,7 +65,7 @@ export function topOf({ map, status, history, events, wallMs }: TopInput): Top {
   const { n, w, r } = status.policy;
   const [all] = history.series;
   const times = new Map(responseTimes(status.nodes).map(({ node, storeMs }) => [node, storeMs]));
-  const stops = new Map(exposures(reported, upIn(reported)).map((exposure) => [exposure.node, stoppedBy(exposure)]));
+  const stops = new Map(exposures(reported, upIn(reported)).map((exposure) => [exposure.node, exposure]));
   return {
     time: new Date(wallMs).toISOString(),
     clusterId: status.clusterId,
@@ -78,8 +80,10 @@ export function topOf({ map, status, history, events, wallMs }: TopInput): Top {
       const { id, zone, state, opsPerSec, usedBytes, catchingUp } = nodeRow(one);
       const capacityBytes = canHoldBytes(one);
       const storeMs = times.get(id) ?? null;
-      const ifItDied = stops.get(one.node.number) ?? null;
-      return { id, zone, state, opsPerSec, storeMs, usedBytes, capacityBytes, catchingUp, ifItDied };
+      const exposure = stops.get(one.node.number);
+      const ifItDied = exposure ? stoppedBy(exposure) : null;
+      const stopsOtherFiles = exposure !== undefined && reachesOtherFiles(reported, exposure);
+      return { id, zone, state, opsPerSec, storeMs, usedBytes, capacityBytes, catchingUp, ifItDied, stopsOtherFiles };
     }),
     rebalance: status.rebalance,
     events: events.map(eventRow),
@@ -168,12 +172,13 @@ function nodeColumns(nodes: readonly TopNode[]): readonly Column<TopNode>[] {
     { title: "store", cell: ({ storeMs }) => formatResponseTime(storeMs), right: true },
     { title: "disk", cell: (node) => bar(shareUsed(node)) },
     { title: "behind", cell: (node) => (isDown(node) ? "?" : formatCount(node.catchingUp)), right: true },
-    { title: "if it failed", cell: ({ ifItDied }) => formatFailureImpact(ifItDied) },
+    { title: "if it failed", cell: formatFailureImpact },
   ];
 }
 
-function formatFailureImpact(partitions: number | null): string {
+function formatFailureImpact({ ifItDied: partitions, stopsOtherFiles }: TopNode): string {
   if (partitions === null) return "-";
+  if (stopsOtherFiles) return ANY_REQUEST;
   return partitions === 0 ? "nothing stops" : `${formatMany(partitions, "partition")} stop${partitions === 1 ? "s" : ""}`;
 }
 

@@ -446,7 +446,11 @@ describe("the diagnosis", () => {
       "dn-3 up",
       "dn-4 up",
     ]);
-    expect(rows[1]?.ifItDied).toMatchObject({ unreadable: 2, lost: 0, words: "2 unreadable, 2 unwritable, 2 may lose writes" });
+    expect(rows[1]?.ifItDied).toMatchObject({
+      unreadable: 2,
+      lost: 0,
+      words: "2 unreadable, 2 unwritable, 2 may lose writes; any S3 request may fail",
+    });
     expect(rows[2]).toMatchObject({ version: null, clockAheadMs: null });
   });
 });
@@ -462,7 +466,7 @@ test("a brief report counts files instead of partitions", () => {
     ).not.toContain("partition");
   }
   expect(healthRows({ ...observationsOf({ dead: [2] }), isBrief: true })[1].ifItDied.words).toBe(
-    "about 50% of the files unreadable",
+    "about 50% of the files unreadable; any S3 request may fail",
   );
 });
 

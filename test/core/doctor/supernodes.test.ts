@@ -66,3 +66,12 @@ test("going on alone is advised only if no majority answers", () => {
 test("the alarms of a SuperNode that stands by are findings", () => {
   expect(found({ status: { alarms: ["sn-2: the audit log cannot be written"] } })).toMatchObject([{ kind: "supernode-alarm" }]);
 });
+
+test("the command that starts several SuperNodes of one machine is given once", () => {
+  const observations = observedMembers({ at: ["h1", "h1", "h1"], away: [1, 3], leader: 0 });
+  const [{ fix }] = superNodeFindings({
+    ...observations,
+    map: { ...observations.map, launch: { listed: true, unit: "qdfs-server" } },
+  });
+  expect(fix.filter((line) => line.includes("systemctl start"))).toHaveLength(1);
+});

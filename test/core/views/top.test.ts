@@ -43,7 +43,7 @@ test("the screen says how the cluster is, how fast, and what one more failure wo
   expect(lines[2]).toStartWith("no further disk may fail without loss of data or an outage");
   expect(lines.find((line) => line.startsWith("writes"))).toMatch(/^writes +200\/s +▄█ +8\.0 ms +▄█$/);
   expect(lines.find((line) => line.startsWith("dn-1"))).toMatch(
-    /^dn-1 +up +4 +2\.5 ms +██████░░ +75% +0 +\d partitions? stops?$/,
+    /^dn-1 +up +4 +2\.5 ms +██████░░ +75% +0 +any S3 request may fail$/,
   );
   expect(lines.find((line) => line.startsWith("dn-4"))).toMatch(/^dn-4 +DOWN .* \? +-$/);
   expect(lines.slice(-2)).toEqual(["lately", "2023-11-14 22:13:20Z !  dn-4 is down"]);

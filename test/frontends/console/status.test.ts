@@ -33,7 +33,7 @@ test("a dead DataNode: what is wrong once, what it costs, and the commands witho
     id: "dn-1",
     severity: "note",
     state: "up",
-    ifItDied: "about 50% of the files would be unavailable",
+    ifItDied: "about 50% of the files would be unavailable, and any S3 request may fail",
   });
   expect(second).toMatchObject({
     severity: "warning",
@@ -129,7 +129,7 @@ test("with one copy, all is well only if there is a backup", () => {
 
 test("what would stop includes files that cannot be written now, and could not be read then", () => {
   expect(statusOf(observationsOf({ full: [1], dead: [2] })).nodes[2]?.ifItDied).toBe(
-    "about 75% of the files would be unavailable",
+    "about 75% of the files would be unavailable, and any S3 request may fail",
   );
 });
 

@@ -25,6 +25,7 @@ export class TopCommand extends ClientCommand {
       \`p99 latency\` is the 99th percentile of recent reads or writes, measured at their DataNode. \`store\` is the write
       latency of a DataNode: how long the others wait until it has a change on its disk. \`behind\` is its replication lag: the
       changes of other DataNodes that it still has to compare. \`if it failed\` shows what would become unavailable without it.
+      Once some partitions cannot be read, any S3 request may fail, because they also hold bucket settings, users and keys.
     `,
     examples: [
       ["Watch the cluster", "$0 top"],

@@ -18,7 +18,16 @@ import { formatPlace, machineName, nodeLabel, nodeLabelIn, placeOf } from "../..
 import { byCause } from "../../../core/doctor/causes.ts";
 import { diagnose, isHealthy } from "../../../core/doctor/diagnose.ts";
 import { waysToGrow } from "../../../core/doctor/disk-advice.ts";
-import { type Exposure, exposures, hasLastShards, LAST_SHARDS, shortOf, stoppedBy } from "../../../core/doctor/exposure.ts";
+import {
+  ANY_REQUEST,
+  type Exposure,
+  exposures,
+  hasLastShards,
+  LAST_SHARDS,
+  reachesOtherFiles,
+  shortOf,
+  stoppedBy,
+} from "../../../core/doctor/exposure.ts";
 import type { DoctorFinding } from "../../../core/doctor/finding.ts";
 import { type Headline, observedHeadline } from "../../../core/doctor/headline.ts";
 import { mirrorFindings } from "../../../core/doctor/mirrors.ts";
@@ -213,9 +222,10 @@ function formatDeath(exposure: Exposure, observations: Observations, hasOutage: 
   const { mayLose, lost } = exposure;
   const stopping = stoppedBy(exposure);
   if (lost.length > 0 && lost.length === map.partitions.length) return "no copy of any file would be left";
-  if (lost.length > 0) return `${files(lost.length)} would have no copy left`;
+  const others = reachesOtherFiles(map, exposure) ? `, and ${ANY_REQUEST}` : "";
+  if (lost.length > 0) return `${files(lost.length)} would have no copy left${others}`;
   if (exposure.fewShards.length > 0) return "large files would have too few shards";
-  if (stopping > 0) return `${files(stopping)} would be unavailable`;
+  if (stopping > 0) return `${files(stopping)} would be unavailable${others}`;
   if (hasLastShards(status)) return LAST_SHARDS;
   if (mayLose.length > 0) return `${files(mayLose.length)} may lose writes`;
   return hasOutage ? "no further outage" : "no outage";
