@@ -164,7 +164,7 @@ export class NodeMetrics {
       writeTimes: this.#parts.dispatcher.operations.timesOf("writes"),
       peers: this.#parts.peers.times(),
       garbage: this.#parts.garbage.report(),
-      storage: this.#parts.stripes.report(),
+      storage: this.#parts.stripes.report(this.#parts.repairs.thinner.isConverting),
       workers: this.#parts.workers.report(),
       audit: this.#parts.audit?.sealed,
       callers: this.#parts.callers?.report(wasHeard) ?? [],

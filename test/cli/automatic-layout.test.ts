@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { applyAutomaticLayout, planAutomaticLayout } from "../../src/cli/administration/automatic-layout.ts";
 import { formatGain } from "../../src/core/cluster/capacity/protection-advice.ts";
+import { estimateLayout } from "../../src/core/cluster/capacity/room.ts";
 import { formatCode } from "../../src/core/cluster/capacity/storage.ts";
 import { requireCodeFits, schemeOf, withStorage } from "../../src/core/cluster/capacity/storage-plan.ts";
 import { firstAssignment } from "../../src/core/cluster/map/placement.ts";
@@ -14,7 +15,10 @@ const DISK_BYTES = 2 ** 40;
 const { AUTOMATIC, OWNER } = QuorumSource;
 
 /** A leader with the real checks of a code and a quorum. `hosts` has a letter for each disk, of which `full` is used by rows. */
-function store(hosts: string, { quorum = "majority", source, code, full = 0, large = 0, launch, isShared = false } = {}) {
+function store(
+  hosts: string,
+  { quorum = "majority", source, code, full = 0, large = 0, launch, isShared = false, fileBytes = 10 } = {},
+) {
   const nodes = [...hosts].map((hostId, at) => ({ ...nodeOf(at + 1), hostId }));
   const policy = { ...POLICY, ...parseQuorumSpec(quorum), source };
   const plain = {
@@ -34,12 +38,13 @@ function store(hosts: string, { quorum = "majority", source, code, full = 0, lar
     fileSystem: { device: isShared ? "one" : String(node.number), usedBytes },
   }));
   const diskBytes = large * DISK_BYTES * nodes.length;
+  const bytes = (usedBytes * nodes.length) / policy.n;
   const client = {
     map: code ? withStorage(plain, { ...code, directShards: true }) : plain,
     failsQuorum: false,
     refreshMap: async () => client.map,
     examine: async () => ({ map: client.map }),
-    status: async () => ({ nodes: reports, policy: client.map.policy }),
+    status: async () => ({ nodes: reports, policy: client.map.policy, bytes, files: bytes / fileBytes }),
     async setStorage(request) {
       const [before, next] = [schemeOf(client.map), withStorage(client.map, request)];
       if (!request.dryRun) client.map = next;
@@ -113,6 +118,14 @@ test("more copies of small files are refused if they do not fit, but a store tha
   expect(await store("aaaaaa", { large: 0.7 }).set()).toBe("majority,n=5 4+2");
 });
 
+test("small files that become shards count as shards, and those that become copies as copies", async () => {
+  expect(await store("aaaaaa", { full: 0.7, fileBytes: 60_000 }).set()).toBe("majority,n=5 4+2");
+  const thin = { quorum: "majority,n=5", source: AUTOMATIC, code: { k: 3, m: 2 }, fileBytes: 60_000 };
+  await expect(store("aaaaa", { ...thin, full: 0.85 }).plan(2)).rejects.toMatchObject({ code: "STORAGE_FULL" });
+  const { usedBytes, neededBytes } = (await store("aaaaa", { ...thin, full: 0.2 }).plan(2)).fields;
+  expect(neededBytes / usedBytes).toBeCloseTo(4 / 2 / (5 / 3));
+});
+
 test("a layout that survives fewer disks needs --accept-risk", async () => {
   await expect(store("aaaa", { ...FOUR, isShared: true }).set()).rejects.toThrow("only 1 file system. Use --accept-risk");
 });
@@ -127,4 +140,16 @@ test.each([
   expect(drain).toThrow(expect.objectContaining({ details: expect.objectContaining({ hint }) }));
   expect(await set(2)).toBe(layout);
   expect(drain).not.toThrow();
+});
+
+test("an old store's small chunks count as coded, also when a run is repeated during the conversion", () => {
+  const { client } = store("aaaaaa", { code: { k: 4, m: 2 } });
+  const target = client.map;
+  const old = { ...target, storage: { ...target.storage, codesSmallFiles: false } };
+  const nodes = target.nodes.map((node) => ({ node, usedBytes: 500, freeBytes: DISK_BYTES }));
+  const needed = (map, waitingBytes) => {
+    const storage = { copyBytes: 3_000, waitingBytes, current: true, settled: waitingBytes === 0 };
+    return estimateLayout(map, target, { nodes, storage }, { chunkBytes: 1_000, diskBytes: 3_000 }).neededBytes;
+  };
+  expect([needed(old, 0), needed(target, 1_000), needed(target, 0)]).toEqual([1_500, 1_500, 3_000]);
 });

@@ -1,12 +1,13 @@
 /** Thin rows (P75 to P77, I16), in a simulated cluster without random faults. */
 
 import { afterEach, beforeAll, expect, spyOn, test } from "bun:test";
+import { isSettled } from "../../src/client/admin/goals.ts";
 import type { Client } from "../../src/client/client.ts";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { codeOf, QdfsError } from "../../src/core/base/errors.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../src/core/cluster/map/map.ts";
 import { piecesNeeded } from "../../src/core/erasure/row-shard.ts";
-import { FREE_BYTES_MIN } from "../../src/core/limits.ts";
+import { FREE_BYTES_MIN, LOW_SPACE_BYTES } from "../../src/core/limits.ts";
 import { headCodec } from "../../src/core/wire/codec.ts";
 import { LeaveStep } from "../../src/core/wire/generated/messages.ts";
 import { Peers } from "../../src/datanode/membership/peers.ts";
@@ -299,4 +300,34 @@ test("many rows share their requests and commits, and nothing is written afterwa
   expect([forms(), checks.mock.calls.length, writes()]).toEqual([[2, 2, 2, 2], 3, 2]);
   cluster.runtime.advance(30_000);
   expect([checks.mock.calls.length, writes()]).toEqual([3, 2]);
+});
+
+test("a change of the code is settled only when the rows have their new form, whatever is written meanwhile", async () => {
+  await start(FIVE, 0);
+  await put();
+  const status = () => cluster.until(cluster.superNode.status({ eventual: true }));
+  for (const [k, m, pieces] of [
+    [2, 2, 3],
+    [0, 0, 1],
+  ]) {
+    await setCode(k, m);
+    let seconds = 0;
+    for (; seconds < 40 && !isSettled(await status()); seconds += 1) {
+      await put(BYTES, `/new-${k}-${seconds}`);
+      cluster.runtime.advance(1_000);
+    }
+    expect([forms(), seconds < 40]).toEqual([replicas().map(() => pieces), true]);
+  }
+});
+
+test("thin rows become copies only if those fit", async () => {
+  await startThin(FIVE);
+  const free = spyOn(cluster.member(1).files, "freeBytes").mockReturnValue(LOW_SPACE_BYTES);
+  cluster.runtime.advance(1_000);
+  await expect(setCode(0, 0)).rejects.toThrow("no room for copies: dn-1 needs");
+  await expect(setCode(2, 3)).rejects.toThrow("no room for copies of small files: dn-1 needs");
+  expect((await setCode(3, 2)).after.k).toBe(3);
+  free.mockRestore();
+  cluster.runtime.advance(1_000);
+  expect((await setCode(0, 0)).after.k).toBe(0);
 });

@@ -85,7 +85,7 @@ export async function planAutomaticLayout(client: Client, output: Output, wish: 
     ...[formatNoSpare(target) ?? []].flat(),
     formatQuorumChange(staying, best.quorum),
     `everything can then be read without any ${formatMany(failures.to, "disk")}${failures.to === failures.from ? ", as it can now" : ` instead of ${failures.from}`}`,
-    `all disks together then hold about ${formatSize(neededBytes)} instead of ${formatSize(usedBytes)}`,
+    `all disks together then hold about ${formatSize(neededBytes)} instead of ${formatSize(usedBytes)}, once the old copies are dropped`,
     ...formatSuperNodes(staying, best),
   ];
   const quorum = { from: numbersOf(map.policy), to: numbersOf(best.quorum), isChosen: isOwnersQuorum(map) };

@@ -38,7 +38,7 @@ export async function checkRoomForStorage(
   const { after, chunkBytes, sizeBytes } = await client.setStorage({ ...wanted, dryRun: true });
   const status = await client.status({ eventual: true });
   const map = await newestMap(client, status);
-  const target = withHolders({ ...map, storage: after.k === 0 ? null : { ...after, holders: [] } });
+  const target = withHolders({ ...map, storage: after.k === 0 ? null : { ...after, codesSmallFiles: true, holders: [] } });
   warn(output, purgingWarning(purgingAfter(map, status.nodes, growthByRecoding(map, target, chunkBytes || sizeBytes))));
 }
 

@@ -205,12 +205,13 @@ export class Stripes {
   }
 
   /**
-   * The erasure-coding statistics for heartbeats. Undefined if the map has no erasure code and this node has no stripe or shard.
+   * The erasure-coding statistics for heartbeats. Undefined if the map has no erasure code, and this node has no stripe or shard
+   * and is not converting thin rows.
    */
-  report(): StorageReport | undefined {
+  report(convertingRows = false): StorageReport | undefined {
     const { maps, store, stripeRecords } = this.#parts;
     const { shards, sizeBytes } = store.shardUsage();
-    if (!maps.map.storage && shards + this.shards.inFlight === 0 && stripeRecords.isEmpty) return undefined;
+    if (!maps.map.storage && shards + this.shards.inFlight === 0 && stripeRecords.isEmpty && !convertingRows) return undefined;
     const { survey, waitsFor } = this.#keeper;
     return {
       copyBytes: survey?.copyBytes ?? 0,
@@ -232,6 +233,7 @@ export class Stripes {
       stale: this.#keeper.isStale,
       collecting: this.collector.isBusy,
       collectingWaitsFor: [...this.collector.waitsFor],
+      ...(convertingRows && { convertingRows }),
     };
   }
 }

@@ -48,6 +48,11 @@ export class RowRanges {
     return due;
   }
 
+  /** The ranges that are due now or later, without the parked one. */
+  get due(): readonly DueRange[] {
+    return this.#ranges;
+  }
+
   /** Infinite if nothing is due. */
   get nextDueMs(): number {
     return Math.min(...this.#ranges.map(({ dueMs }) => dueMs));

@@ -24,6 +24,8 @@ const COLLECT_MS = 4_000;
 /** The pause before the first retry is a quarter of that. It doubles, and the tries outlast a catch-up of some hours. */
 const RETRY_SHARE = 4;
 const TRIES_MAX = 14;
+/** A row that has failed this often, in about a minute, no longer counts as a part of a conversion. */
+const CONVERTING_TRIES_MAX = 6;
 /** Rows that are read at a time. */
 const PAGE_ROWS = 16;
 /** A batch ends after this many rows, even if few of them need anything. */
@@ -54,6 +56,10 @@ export class Thinner {
   #saved = { after: 0, layout: ALL_WHOLE };
   /** The last row of which this class has been told. */
   #sequence = 0;
+  /** The rows up to this one may have the form of an earlier layout. */
+  #convertsThrough = 0;
+  /** Whether the ranges that were taken last had such rows. */
+  #hasTakenOldRows = false;
   #wakesAtMs = Number.POSITIVE_INFINITY;
 
   constructor(parts: ThinnerParts) {
@@ -75,10 +81,15 @@ export class Thinner {
     this.#layout = layout;
     this.#sequence = store.sequence;
     const isFinished = layout === ALL_WHOLE ? this.#saved.after === 0 : this.#saved.after >= store.sequence;
-    if (!isFinished) this.#ranges.park({ after: this.#saved.after, through: store.sequence });
+    if (!isFinished) this.#convertAfter(this.#saved.after);
     this.#follow(maps.map);
     maps.watch((map) => this.#follow(map));
     replica.watch((writes) => this.#committed(writes));
+  }
+
+  /** Whether it is working on rows from before the last change of the layout. New rows do not count, because they never end. */
+  get isConverting(): boolean {
+    return this.#hasTakenOldRows || this.#hasOldRows(this.#ranges.due);
   }
 
   /** Call this regularly. It notices the return of a DataNode for which rows wait, however short its absence was. */
@@ -105,9 +116,18 @@ export class Thinner {
   #follow(map: ClusterMap): void {
     const pieces = map.partitions.map((configuration) => thinPiecesIn(map, configuration));
     const layout = pieces.every((k) => k === 1) ? ALL_WHOLE : 1 + xxHash32(pieces.join());
-    if (layout !== this.#layout) this.#ranges.park({ after: BEFORE_ALL_ROWS, through: this.#parts.store.sequence });
+    if (layout !== this.#layout) this.#convertAfter(BEFORE_ALL_ROWS);
     this.#layout = layout;
     this.resume();
+  }
+
+  #convertAfter(after: number): void {
+    this.#convertsThrough = this.#parts.store.sequence;
+    this.#ranges.park({ after, through: this.#convertsThrough });
+  }
+
+  #hasOldRows(ranges: readonly DueRange[]): boolean {
+    return ranges.some(({ after, tries }) => Math.max(0, after) < this.#convertsThrough && tries < CONVERTING_TRIES_MAX);
   }
 
   #committed({ accepts, contents = [] }: NodeWrites): void {
@@ -138,7 +158,10 @@ export class Thinner {
   }
 
   async #step(): Promise<boolean> {
-    if (this.#current.length === 0) this.#current = this.#ranges.take(this.#nowMs);
+    if (this.#current.length === 0) {
+      this.#current = this.#ranges.take(this.#nowMs);
+      this.#hasTakenOldRows = this.#hasOldRows(this.#current);
+    }
     if (this.#current.length > 0) {
       await this.#runBatch();
       return true;

@@ -13,7 +13,7 @@ import {
   type NodeStatus,
   type SetStorageReply,
   Standing,
-  type StorageStatus,
+  type StatusReply,
 } from "../../wire/generated/messages.ts";
 import { NO_ADDRESS } from "../map/map.ts";
 import { replicasFor } from "../map/placement.ts";
@@ -32,12 +32,21 @@ import {
 } from "./headroom.ts";
 import { withHolders } from "./holders.ts";
 import { formatCode, isSameCode, shortestDropTimeMs } from "./storage.ts";
+import { thickeningBytes, thinBytesMin, thinPiecesOf } from "./thin-rows.ts";
 import { fileSystemOf } from "./total-space.ts";
 import { plannedReplicas } from "./weights.ts";
 
 export type DiskReport = Pick<
   NodeStatus,
-  "node" | "usedBytes" | "freeBytes" | "capacityBytes" | "shardBytes" | "savedBytes" | "fileSystem" | "leftoverPartitions"
+  | "node"
+  | "usedBytes"
+  | "freeBytes"
+  | "capacityBytes"
+  | "shardBytes"
+  | "rowBytes"
+  | "savedBytes"
+  | "fileSystem"
+  | "leftoverPartitions"
 >;
 
 /** A DataNode that cannot take its share. */
@@ -153,36 +162,51 @@ export function growthByRecoding(map: ClusterMap, target: ClusterMap, chunkBytes
     const copyBytes = replicas(report) * partitionBytes;
     const shardBytes = to ? (places(report) * partitionBytes) / to.k : 0;
     const keptBytes = to && (from || shortestDropTimeMs(to) === 0) ? 0 : copyBytes;
-    return keptBytes + shardBytes - (from ? (report.shardBytes ?? 0) : copyBytes);
+    const rowBytes = thickeningBytes(map, target, report.rowBytes ?? 0);
+    return rowBytes + keptBytes + shardBytes - (from ? (report.shardBytes ?? 0) : copyBytes);
   };
 }
 
 /**
  * What the disks hold now, and once all data has the quorum and the code of `target`. `chunkBytes` is the size of all chunks, and
- * `diskBytes` what they take now. Chunks that are too small for the code in force stay copies, as rows do.
+ * `diskBytes` what they take now. Chunks that are too small for the code in force stay copies, unless only `target` codes small
+ * files.
  */
 export function estimateLayout(
   map: ClusterMap,
   target: ClusterMap,
-  { nodes: reports, storage }: { readonly nodes: readonly DiskReport[]; readonly storage?: StorageStatus | null },
+  status: { readonly nodes: readonly DiskReport[] } & Partial<Pick<StatusReply, "storage" | "files" | "bytes">>,
   { chunkBytes = 0, diskBytes = 0 }: Pick<SetStorageReply, "chunkBytes" | "diskBytes">,
 ): { readonly usedBytes: number; readonly neededBytes: number; readonly shortages: readonly Shortage[] } {
+  const { nodes: reports, storage, files = 0, bytes = 0 } = status;
   const known = reporting(map, reports);
-  const { copyBytes = 0, waitingBytes = 0 } = map.storage && storage?.current ? storage : {};
+  const codesMore = Boolean(target.storage?.codesSmallFiles && !map.storage?.codesSmallFiles);
+  // With a time that the owner has chosen, the copies stay even on a full disk, so there must be room for them.
+  const dropsSmallCopies = codesMore && shortestDropTimeMs(target.storage) === 0;
+  const { copyBytes = 0, waitingBytes = 0 } = map.storage && storage?.current && !dropsSmallCopies ? storage : {};
   const smallBytes = Math.max(0, copyBytes / map.policy.n - waitingBytes);
-  const copiedBytes = Math.max(0, sumBy(known, logicalBytesOf) - diskBytes) / map.policy.n + smallBytes;
+  const rowBytes = Math.max(0, sumBy(known, logicalBytesOf) - diskBytes) / map.policy.n;
+  const [piecesNow, piecesThen] = [thinPiecesOf(map), thinPiecesOf(target)];
+  // At least this much content is in rows that are large enough to be thinned, however the sizes of the files are spread.
+  const thinBytes = Math.max(0, Math.min(bytes - chunkBytes, rowBytes * piecesNow) - files * thinBytesMin(map.policy));
+  const savedBytes = thinBytes * Math.max(0, 1 / piecesNow - 1 / piecesThen);
+  const copiedBytes = rowBytes + thickeningBytes(map, target, rowBytes) - savedBytes + smallBytes;
   const largeBytes = Math.max(0, chunkBytes - smallBytes);
   const replicas = counter(plannedReplicas(target).flat());
   const places = target.storage ? counter(target.storage.holders) : replicas;
-  const isSame = target.policy.n === map.policy.n && formatCode(target.storage) === formatCode(map.storage);
+  const isSame =
+    target.policy.n === map.policy.n &&
+    formatCode(target.storage) === formatCode(map.storage) &&
+    !codesMore &&
+    piecesNow === piecesThen;
   const heldThen = (report: DiskReport): number =>
     (replicas(report) * copiedBytes + (places(report) * largeBytes) / (target.storage?.k ?? 1)) / (map.partitions.length || 1);
-  const growth: Growth = (report) => (isSame ? 0 : heldThen(report) - logicalBytesOf(report));
+  const growth: Growth = (report) => (isSame && storage?.settled !== false ? 0 : heldThen(report) - logicalBytesOf(report));
   const usedBytes = sumBy(known, (report) => report.usedBytes);
   return {
     usedBytes,
     neededBytes: Math.round(usedBytes + sumBy(known, (report) => bytesOnDisk(report, growth(report)))),
-    shortages: exceeding(map, reports, growth, (report) => spareBytes(report, MOVE_HEADROOM)),
+    shortages: isSame ? [] : exceeding(map, reports, growth, (report) => spareBytes(report, MOVE_HEADROOM)),
   };
 }
 
@@ -234,7 +258,10 @@ function growthByMoves(map: ClusterMap, target: ClusterMap, reports: readonly Di
     // What a DataNode holds beyond its share may be left from earlier moves, and is then reused or deleted.
     const surplusBytes = Math.max(0, heldBytesOf(report) - assigned(report) * partitionBytes);
     const shardBytes = (placesThen(report) - placesNow(report)) * placeBytes;
-    return (arriving(report) - leaving(report)) * partitionBytes - surplusBytes + shardBytes;
+    // Rows that a smaller quorum makes larger grow on every replica that has them in the end.
+    const replicasThen = assigned(report) + arriving(report) - leaving(report);
+    const rowBytes = thickeningBytes(map, target, ((report.rowBytes ?? 0) * replicasThen) / Math.max(1, assigned(report)));
+    return (arriving(report) - leaving(report)) * partitionBytes - surplusBytes + shardBytes + rowBytes;
   };
 }
 

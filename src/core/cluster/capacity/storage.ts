@@ -123,6 +123,7 @@ export function formatStorageWork(status: StorageStatus): string {
     ...(waitingBytes > 0 ? [`${formatSize(waitingBytes)} to be coded, or to lose their copies`] : []),
     ...(uncheckedBytes > 0 ? [`${formatSize(uncheckedBytes)} with unchecked parity`] : []),
     ...(moving > 0 ? [`shards of ${formatMany(moving, "chunk")} to be moved or rebuilt`] : []),
+    ...(status.convertingRows ? ["small files are being converted"] : []),
   ];
   if (work.length > 0) return work.join("; ");
   if (waitsFor.length > 0) return "nothing can be done now";

@@ -51,6 +51,14 @@ export function thinPiecesOf(map: Layout): number {
   return piecesWith(map, map.policy.n, map.policy.w);
 }
 
+/**
+ * The most that rows of `rowBytes` grow on a replica when `target` gives them a smaller k. Nobody counts the thin rows, so all
+ * are taken to be thin.
+ */
+export function thickeningBytes(map: Layout, target: Layout, rowBytes: number): number {
+  return rowBytes * Math.max(0, thinPiecesOf(map) / thinPiecesOf(target) - 1);
+}
+
 /** The k that the rows of a partition should have, or 1. While its replicas change, that is the k of the new set. */
 export function thinPiecesIn(map: Layout, { sets }: Configuration): number {
   const set = sets.at(-1);

@@ -2946,7 +2946,7 @@ function writeStorageScheme(w: DirectWriter, m: Message): void {
   if (m.dropsCopiesForSpace != null) w.uint32(72).bool(m.dropsCopiesForSpace);
 }
 function readStorageReport(r: StrictReader, outer: number): Message {
-  const m: Message = { mapVersion: 0, copyBytes: 0, waitingBytes: 0, codedBytes: 0, restoringBytes: 0, spares: [], unreadable: 0, moving: 0, waitsFor: "", shards: 0, shardBytes: 0, rebuiltBytes: 0, collectedBytes: 0, collectingWaitsFor: [], stale: false, collecting: false, uncheckedBytes: 0, unanswered: 0, droppingBytes: 0 };
+  const m: Message = { mapVersion: 0, copyBytes: 0, waitingBytes: 0, codedBytes: 0, restoringBytes: 0, spares: [], unreadable: 0, moving: 0, waitsFor: "", shards: 0, shardBytes: 0, rebuiltBytes: 0, collectedBytes: 0, collectingWaitsFor: [], stale: false, collecting: false, uncheckedBytes: 0, unanswered: 0, droppingBytes: 0, convertingRows: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2969,6 +2969,7 @@ function readStorageReport(r: StrictReader, outer: number): Message {
       case 136: m.uncheckedBytes = r.uint64(); break;
       case 160: m.unanswered = r.uint64(); break;
       case 168: m.droppingBytes = r.uint64(); break;
+      case 176: m.convertingRows = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -2995,9 +2996,10 @@ function writeStorageReport(w: DirectWriter, m: Message): void {
   if (m.uncheckedBytes != null) w.uint32(136).uint64(m.uncheckedBytes);
   if (m.unanswered != null) w.uint32(160).uint64(m.unanswered);
   if (m.droppingBytes != null) w.uint32(168).uint64(m.droppingBytes);
+  if (m.convertingRows != null) w.uint32(176).bool(m.convertingRows);
 }
 function readStorageStatus(r: StrictReader, outer: number): Message {
-  const m: Message = { k: 0, m: 0, copyBytes: 0, shardBytes: 0, codedBytes: 0, waitingBytes: 0, restoringBytes: 0, spares: [], unreadable: 0, moving: 0, waitingPlaces: 0, waitsFor: [], collectingWaitsFor: [], current: false, settled: false, ageMs: 0, uncheckedBytes: 0, unanswered: 0, droppingBytes: 0 };
+  const m: Message = { k: 0, m: 0, copyBytes: 0, shardBytes: 0, codedBytes: 0, waitingBytes: 0, restoringBytes: 0, spares: [], unreadable: 0, moving: 0, waitingPlaces: 0, waitsFor: [], collectingWaitsFor: [], current: false, settled: false, ageMs: 0, uncheckedBytes: 0, unanswered: 0, droppingBytes: 0, convertingRows: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3020,6 +3022,7 @@ function readStorageStatus(r: StrictReader, outer: number): Message {
       case 136: m.uncheckedBytes = r.uint64(); break;
       case 160: m.unanswered = r.uint64(); break;
       case 168: m.droppingBytes = r.uint64(); break;
+      case 176: m.convertingRows = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -3046,6 +3049,7 @@ function writeStorageStatus(w: DirectWriter, m: Message): void {
   if (m.uncheckedBytes != null) w.uint32(136).uint64(m.uncheckedBytes);
   if (m.unanswered != null) w.uint32(160).uint64(m.unanswered);
   if (m.droppingBytes != null) w.uint32(168).uint64(m.droppingBytes);
+  if (m.convertingRows != null) w.uint32(176).bool(m.convertingRows);
 }
 function readSuperNodeMember(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, address: "", diskId: "", encrypted: false, leaving: false };
@@ -4636,7 +4640,7 @@ function writeStatusRequest(w: DirectWriter, m: Message): void {
   if (m.workers != null) w.uint32(640).bool(m.workers);
 }
 function readNodeStatus(r: StrictReader, outer: number): Message {
-  const m: Message = { node: null, directory: "", files: 0, bytes: 0, capacityBytes: 0, leads: 0, opsPerSec: 0, catchingUp: 0, usedBytes: 0, savedBytes: 0, fileSystem: null, leftoverPartitions: 0, partitions: 0, badCopiesFound: 0, badCopiesRepaired: 0, olderCopiesFound: 0, suspicion: 0, flaps: 0, heldForMs: 0, freeBytes: 0, lacksInodes: false, lacksSimd: false, oldDatabase: null, version: "", peers: [], shards: 0, shardBytes: 0, rebuiltBytes: 0, health: null, mayHoldShards: false, workers: [] };
+  const m: Message = { node: null, directory: "", files: 0, bytes: 0, capacityBytes: 0, leads: 0, opsPerSec: 0, catchingUp: 0, usedBytes: 0, savedBytes: 0, fileSystem: null, leftoverPartitions: 0, rowBytes: 0, partitions: 0, badCopiesFound: 0, badCopiesRepaired: 0, olderCopiesFound: 0, suspicion: 0, flaps: 0, heldForMs: 0, freeBytes: 0, lacksInodes: false, lacksSimd: false, oldDatabase: null, version: "", peers: [], shards: 0, shardBytes: 0, rebuiltBytes: 0, health: null, mayHoldShards: false, workers: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -4652,6 +4656,7 @@ function readNodeStatus(r: StrictReader, outer: number): Message {
       case 880: m.savedBytes = r.uint64(); break;
       case 890: m.fileSystem = m.fileSystem == null && !r.merges ? readFileSystemUse(r, r.enter()) : r.merged(tag, m.fileSystem, readFileSystemUse); break;
       case 896: m.leftoverPartitions = r.uint32(); break;
+      case 904: m.rowBytes = r.uint64(); break;
       case 72: m.partitions = r.uint32(); break;
       case 160: m.badCopiesFound = r.uint64(); break;
       case 168: m.badCopiesRepaired = r.uint64(); break;
@@ -4708,6 +4713,7 @@ function writeNodeStatus(w: DirectWriter, m: Message): void {
   if (m.savedBytes != null) w.uint32(880).uint64(m.savedBytes);
   if (m.fileSystem != null) { w.uint32(890).fork(); writeFileSystemUse(w, m.fileSystem); w.ldelim(); }
   if (m.leftoverPartitions != null) w.uint32(896).uint32(m.leftoverPartitions);
+  if (m.rowBytes != null) w.uint32(904).uint64(m.rowBytes);
   if (m.lacksSimd != null) w.uint32(1120).bool(m.lacksSimd);
   if (m.directory != null) w.uint32(1202).string(m.directory);
 }
