@@ -49,11 +49,16 @@ export const SIGN_ON_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
       "(policies.length === 0)",
       "(selected.length === 0)",
     ],
-    ["endless-session", "max-session has no effect", "atMs + sessionMsMax", "atMs + 100 * sessionMsMax"],
     ["key-from-salt-alone", "a DataNode can make sessions", "oidc.salt, this.source.secret(),", "oidc.salt,"],
     ["removed-deny", "a session outlives a policy that limited it", "length < signIn.policies.length", "length === 0"],
     ["revoked-token", "a revoked subject trades its old token again", "<= revocation.atMs", "<= 0"],
   ),
+  bugs("iam/signed-sessions", "sessions", [
+    "endless-session",
+    "max-session has no effect",
+    "atMs + sessionMsMax",
+    "atMs + 100 * sessionMsMax",
+  ]),
   bugs("iam/oidc/selection", "sessions", [
     "mistyped-deny",
     "a mistyped policy in a grant limits nobody",

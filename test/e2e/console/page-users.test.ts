@@ -1,6 +1,6 @@
 /** A user signs in to the web console in a real browser, through a reverse proxy that serves it under a sub-path. */
 import { expect, test } from "bun:test";
-import { FAILURES_PER_KEY } from "../../../src/frontends/console/sign-in/sign-in-limit.ts";
+import { FAILURES_PER_KEY } from "../../../src/frontends/iam/sign-in-limit.ts";
 import { setUserEnabled } from "../../../src/frontends/iam/users/changes.ts";
 import { BROWSER, flawsOf, isTooWide, TestBrowser } from "../../frontends/console/browser.ts";
 import { allow, SharedConsole, secretOf, userWith } from "../../frontends/console/shared-console.ts";

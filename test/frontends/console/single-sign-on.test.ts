@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { SharedSignIn } from "../../../src/frontends/console/sign-in/shared-sign-in.ts";
-import { FAILURES_PER_ADDRESS } from "../../../src/frontends/console/sign-in/sign-in-limit.ts";
+import { FAILURES_PER_ADDRESS } from "../../../src/frontends/iam/sign-in-limit.ts";
 import { addUser, putPolicy } from "../../../src/frontends/iam/users/changes.ts";
 import { revokeSessions } from "../../../src/frontends/iam/users/sign-ins.ts";
 import { TestProvider } from "../iam/oidc/test-provider.ts";

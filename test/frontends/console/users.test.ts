@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { codeOf } from "../../../src/core/base/errors.ts";
 import { onObject } from "../../../src/frontends/console/requests/needs.ts";
 import { SharedSignIn } from "../../../src/frontends/console/sign-in/shared-sign-in.ts";
-import { FAILURES_PER_ADDRESS, FAILURES_PER_KEY, SignInLimit } from "../../../src/frontends/console/sign-in/sign-in-limit.ts";
+import { FAILURES_PER_ADDRESS, FAILURES_PER_KEY, SignInLimit } from "../../../src/frontends/iam/sign-in-limit.ts";
 import * as changes from "../../../src/frontends/iam/users/changes.ts";
 import { MINIO_ID_PREFIX } from "../../../src/frontends/iam/users/model.ts";
 import { LONG } from "../../support/long.ts";

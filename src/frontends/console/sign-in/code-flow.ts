@@ -14,11 +14,12 @@ import type { Arrival } from "../../iam/condition-values.ts";
 import type { TokenClaims } from "../../iam/oidc/config.ts";
 import { type Provider, ProviderUnusable } from "../../iam/oidc/provider.ts";
 import type { SignIn } from "../../iam/oidc/session-token.ts";
-import { CONSOLE_SESSION_MS, type SingleSignOn } from "../../iam/oidc/single-sign-on.ts";
+import type { SingleSignOn } from "../../iam/oidc/single-sign-on.ts";
 import { invalidToken, quoteUntrusted } from "../../iam/oidc/token.ts";
+import { SignInLimit } from "../../iam/sign-in-limit.ts";
+import { CONSOLE_SESSION_MS } from "../../iam/signed-sessions.ts";
 import { CALLBACK, type SignInProvider } from "../models/model.ts";
 import { basicScopes, scopesOfSignIn, wantedScopes } from "./scopes.ts";
-import { SignInLimit } from "./sign-in-limit.ts";
 
 /** How long somebody may take at the provider. */
 export const FLOW_MS: number = 30 * 60_000;

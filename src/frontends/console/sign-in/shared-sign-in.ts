@@ -18,6 +18,7 @@ import { userAuthor } from "../../../core/cluster/user-authors.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import type { Arrival } from "../../iam/condition-values.ts";
 import { SESSION_TOKEN_PREFIX, type SignIn } from "../../iam/oidc/session-token.ts";
+import { SignInLimit } from "../../iam/sign-in-limit.ts";
 import type { KnownUser } from "../../iam/user-directory.ts";
 import type { GatewayAuthority } from "../../s3/gateway/gateway.ts";
 import type { RequestRecord } from "../../s3/log/request-record.ts";
@@ -28,7 +29,6 @@ import { checkOrigin } from "./access.ts";
 import { CodeFlow, FLOW_MS, type Redirect } from "./code-flow.ts";
 import { rethrowWithSummary } from "./refusal-summary.ts";
 import { SECRET_DIGITS, SIGNED_IN_MS, sessionCookie, sessionOf } from "./sign-in.ts";
-import { SignInLimit } from "./sign-in-limit.ts";
 import { SignedInUser } from "./signed-in-user.ts";
 
 /** How many sessions that were signed out are remembered, so that a copy of their cookie is refused. */

@@ -2,11 +2,12 @@
 import { createHash } from "node:crypto";
 import { isExpected } from "../../../core/base/errors.ts";
 import type { ProviderReport } from "../../../core/wire/generated/messages.ts";
+import { NO_ACCOUNT } from "../signed-sessions.ts";
 import { policyNamed } from "../users/named-policies.ts";
 import { configuredPolicies } from "../users/sign-ins.ts";
 import { summaryOf } from "./config.ts";
 import type { Provider } from "./provider.ts";
-import { NO_ACCOUNT, type SingleSignOn } from "./single-sign-on.ts";
+import type { SingleSignOn } from "./single-sign-on.ts";
 import { quoteUntrusted } from "./token.ts";
 
 /** This also records the providers in the cluster, and fetches keys that are due, so that a sign-in rarely waits for either. */

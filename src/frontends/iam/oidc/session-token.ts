@@ -1,4 +1,4 @@
-/** The text of the token of a provider's session. single-sign-on.ts signs it. Pure. */
+/** The text of the token of a provider's session. iam/signed-sessions.ts signs it. Pure. */
 import { createHash } from "node:crypto";
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 import * as v from "valibot";

@@ -1,13 +1,4 @@
-/**
- * The sessions of those who sign in through a provider. No session is stored, and using one never calls the provider.
- *
- * A session's token says who has signed in, and with which policies. Its access key, its secret and the signature of its cookie
- * are separate parts of one HMAC of that token, so a link or temporary credentials do not open the web console. The key of the
- * HMAC derives from a stored random salt, and not from a password, which the holder of a session could guess offline.
- */
-import { createHmac } from "node:crypto";
-import { BoundedCache } from "../../../core/base/memory/bounded-cache.ts";
-import { isSameSecret } from "../../../core/base/same-secret.ts";
+/** Signs people in through a provider. The token of such a session lists its policies, and iam/signed-sessions.ts signs it. */
 import { signingTimeMs } from "../../../core/cluster/time/running-time.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
@@ -18,10 +9,10 @@ import { remarkOnDoubt } from "../policy/decide.ts";
 import { needsExistingTags, type Policy } from "../policy/parse.ts";
 import { parseUserPolicy, withClaims } from "../policy/user-dialect.ts";
 import type { AttachedPolicy } from "../policy/user-rights.ts";
-import { credentialsIn, expiredSession, type Identity, type Session, type TemporaryCredentials } from "../sessions.ts";
+import type { TemporaryCredentials } from "../sessions.ts";
+import { endOf, NO_ACCOUNT, type SessionSource, type SignedIdentity, SignedSessions } from "../signed-sessions.ts";
 import type { KnownUser, UserDirectory } from "../user-directory.ts";
 import { policyNamed } from "../users/named-policies.ts";
-import type { UserRegister } from "../users/register.ts";
 import { configuredPolicies, lastRevocation, recordProvider, subjectName } from "../users/sign-ins.ts";
 import { type ProviderConfig, summaryOf } from "./config.ts";
 import { Provider } from "./provider.ts";
@@ -30,10 +21,7 @@ import { claimSourceOf, type Scopes, sessionClaims, withheldClaims, withOutcomes
 import { type Carrier, fits, type SignIn, signInOf, TOKEN_BYTES_MAX, tokenOf, withPolicyNames } from "./session-token.ts";
 import { invalidToken, quoteUntrusted, type VerifiedClaims } from "./token.ts";
 
-export const CONSOLE_SESSION_MS: number = 12 * 3_600_000;
-export const NO_ACCOUNT = "This cluster has no account for users yet. Creating a policy or a user creates it.";
 const DISPLAY_NAME_LENGTH_MAX = 64;
-const KNOWN_MAX = 4_000;
 
 export interface WantedSession extends Pick<SignIn, "untilMs" | "sessionName" | "policy"> {
   /** Only the web console has this. */
@@ -47,34 +35,18 @@ export interface RelevantClaims {
   readonly hasUnreviewedAllow: boolean;
 }
 
-export interface ProviderIdentity extends Identity {
-  readonly caller: KnownUser;
-  readonly session: Session;
-  readonly signIn: SignIn;
-}
+export type ProviderIdentity = SignedIdentity<SignIn>;
 
-export interface UserSource {
-  users(): Promise<UserDirectory>;
-  register(): Pick<UserRegister, "change"> | undefined;
-  /** The secret of the account `s3-users`. It is empty in an open cluster. */
-  secret(): string;
+export interface UserSource extends SessionSource {
   /** Hears of each session that begins. It must neither wait nor throw. */
   noteSignIn?(signIn: SignIn, claims: VerifiedClaims): void;
 }
-
-interface Verified {
-  readonly token: string;
-  readonly identity: ProviderIdentity;
-}
-
-type Secrets = Readonly<Record<"accessKey" | "secretKey" | "cookieSignature", string>>;
 
 export class SingleSignOn {
   readonly providers: readonly Provider[];
   readonly source: UserSource;
   readonly #runtime: Runtime;
-  /** Verified credentials by access key. Each change of the users, such as a revocation, begins an empty cache. */
-  readonly #known = new WeakMap<UserDirectory, BoundedCache<string, Verified>>();
+  readonly #sessions: SignedSessions<SignIn>;
   readonly #relevant = new WeakMap<UserDirectory, Map<string, RelevantClaims>>();
   readonly #recording = new Map<string, Promise<unknown>>();
   /** Gateways whose configurations differ must not overwrite each other's record at every sign-in. */
@@ -84,6 +56,14 @@ export class SingleSignOn {
     this.providers = configs.map((config) => new Provider(config, runtime));
     this.source = source;
     this.#runtime = runtime;
+    this.#sessions = new SignedSessions<SignIn>(
+      {
+        parse: signInOf,
+        keyOf: (signIn, users) => this.#keyOf(signIn, users),
+        identityOf: (signIn, users) => this.#identityOf(signIn, users),
+      },
+      runtime.clock,
+    );
   }
 
   providerNamed(name: string): Provider | undefined {
@@ -164,46 +144,25 @@ export class SingleSignOn {
   /** Credentials for S3. They end at `untilMs`, but at most `max-session` after the sign-in. @throws S3Error */
   async credentialsFor(signIn: SignIn, untilMs: number = signIn.untilMs): Promise<TemporaryCredentials> {
     const limited = { ...signIn, untilMs: endOf(this.#configOf(signIn), { ...signIn, untilMs }) };
-    const sessionToken = fittingToken(limited, "token");
-    const { accessKey, secretKey } = this.#secretsOf(signIn, sessionToken, await this.source.users());
-    return { accessKey, secretKey, sessionToken, untilMs: limited.untilMs };
+    return this.#sessions.credentialsFor(limited, fittingToken(limited, "token"), await this.source.users());
   }
 
   /** The value of the web console's cookie. It begins with SESSION_TOKEN_PREFIX. @throws S3Error AccessDenied: it is too large */
   async cookieFor(signIn: SignIn): Promise<string> {
-    const token = fittingToken(signIn, "cookie");
-    return `${token}.${this.#secretsOf(signIn, token, await this.source.users()).cookieSignature}`;
+    return this.#sessions.cookieFor(signIn, fittingToken(signIn, "cookie"), await this.source.users());
   }
 
   /** Undefined: the cookie is not valid, or its session has ended. */
   identifyCookie(cookie: string, users: UserDirectory): ProviderIdentity | undefined {
-    const [, token = "", signature = ""] = /^([^.]+)\.(.+)$/.exec(cookie) ?? [];
-    try {
-      const identity = this.#verify(token, "cookieSignature", signature, users);
-      return signingTimeMs(this.#runtime.clock) > identity.session.untilMs ? undefined : identity;
-    } catch (error) {
-      if (error instanceof S3Error) return undefined;
-      throw error;
-    }
+    return this.#sessions.identifyCookie(cookie, users);
   }
 
   /** @throws S3Error InvalidToken, ExpiredToken */
   identify(accessKey: string, token: string, nowMs: number, users: UserDirectory): ProviderIdentity {
-    let known = this.#known.get(users)?.get(accessKey);
-    if (known?.token !== token) {
-      known = { token, identity: this.#verify(token, "accessKey", accessKey, users) };
-      if (!this.#known.has(users)) this.#known.set(users, new BoundedCache(KNOWN_MAX));
-      this.#known.get(users)?.set(accessKey, known);
-    }
-    if (nowMs > known.identity.session.untilMs) throw expiredSession();
-    return known.identity;
+    return this.#sessions.identify(accessKey, token, nowMs, users);
   }
 
-  #verify(token: string, kind: keyof Secrets, proof: string, directory: UserDirectory): ProviderIdentity {
-    const sent = signInOf(token);
-    if (sent === undefined) throw notValid();
-    const secrets = this.#secretsOf(sent, token, directory);
-    if (!isSameSecret(proof, secrets[kind])) throw notValid();
+  #identityOf(sent: SignIn, directory: UserDirectory): Omit<ProviderIdentity, "secret"> {
     const signIn = withPolicyNames(sent, directory.users);
     if (signIn.epoch < (lastRevocation(directory.users, signIn.provider, signIn.name)?.epoch ?? 0))
       throw new S3Error("InvalidToken", "The session has been revoked.");
@@ -213,7 +172,7 @@ export class SingleSignOn {
       throw new S3Error("InvalidToken", "A policy of the session has been removed. Sign in again.");
     const needsTags = policy !== undefined && needsExistingTags(policy);
     const session = { name: signIn.sessionName ?? signIn.id, untilMs: endOf(config, signIn), policy, needsTags };
-    return { caller, secret: secrets.secretKey, session, signIn };
+    return { caller, session, signIn };
   }
 
   #configOf({ provider }: SignIn): ProviderConfig {
@@ -223,12 +182,9 @@ export class SingleSignOn {
     return config;
   }
 
-  #secretsOf(signIn: SignIn, token: string, { users: { oidc } }: UserDirectory): Secrets {
+  #keyOf(signIn: SignIn, { users: { oidc } }: UserDirectory): string | undefined {
     const config = this.#configOf(signIn);
-    if (oidc === undefined) throw notValid();
-    const key = JSON.stringify([oidc.salt, this.source.secret(), summaryOf(config)]);
-    const digits = createHmac("sha512", key).update(`qdfs provider session\n${token}`).digest("hex");
-    return { ...credentialsIn(digits), cookieSignature: digits.slice(16, 64) };
+    return oidc && JSON.stringify([oidc.salt, this.source.secret(), summaryOf(config)]);
   }
 
   /** Stores the salt and a summary of the provider, if either is missing. @throws S3Error ServiceUnavailable, and as a put */
@@ -252,11 +208,6 @@ export class SingleSignOn {
     this.#recorded.add(name);
     return await this.source.users();
   }
-}
-
-/** In whole seconds, as STS reports it. */
-function endOf({ sessionMsMax }: ProviderConfig, { atMs, untilMs }: Pick<SignIn, "atMs" | "untilMs">): number {
-  return Math.floor(Math.min(untilMs, atMs + sessionMsMax) / 1_000) * 1_000;
 }
 
 /** The subject with its policies, and the policy of the session, as they read for these claims. */
@@ -292,11 +243,4 @@ function fittingToken(signIn: SignIn, carrier: Carrier): string {
   const names = quoteUntrusted(claims.map(([name]) => name));
   const content = `It holds the names of its policies (${policies.length}) and the claims that they use, ${names}.`;
   throw new S3Error("AccessDenied", `${size} ${content} Have the provider send fewer or shorter values.`);
-}
-
-function notValid(): S3Error {
-  return new S3Error(
-    "InvalidToken",
-    "The token is not that of this access key, or the configuration of its provider has changed.",
-  );
 }

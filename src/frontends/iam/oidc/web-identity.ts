@@ -3,6 +3,7 @@ import { S3Error } from "../../s3-protocol/s3-error.ts";
 import type { XmlElements } from "../../s3-protocol/xml.ts";
 import type { Arrival } from "../condition-values.ts";
 import { sessionElements, sessionTermsOf } from "../sessions.ts";
+import { ASKED_SEC_MAX } from "../signed-sessions.ts";
 import { discoveryUrlOf, hasRoleArn, roleArnOf, type TokenClaims } from "./config.ts";
 import type { Provider } from "./provider.ts";
 import type { SignIn } from "./session-token.ts";
@@ -10,8 +11,6 @@ import type { SingleSignOn } from "./single-sign-on.ts";
 import { decodeToken, invalidToken, isForClient, isIssuedBy, quoteUntrusted } from "./token.ts";
 
 export const WEB_IDENTITY = "AssumeRoleWithWebIdentity";
-/** Programs that were written for MinIO may ask for up to a year. They get `max-session`, and the answer tells them so. */
-const ASKED_SEC_MAX = 365 * 24 * 3_600;
 
 /** @throws S3Error as `Provider.verify`, `SingleSignOn.begin` and `sessionTermsOf` */
 export async function assumeRoleWithWebIdentity(

@@ -1,8 +1,8 @@
-/** Limits how fast secret keys can be guessed in the web console. */
+/** Limits how fast secret keys and passwords can be guessed at a sign-in. */
 import { isIPv6 } from "node:net";
-import { QdfsError } from "../../../core/base/errors.ts";
-import { BoundedCache } from "../../../core/base/memory/bounded-cache.ts";
-import type { Clock } from "../../../core/ports.ts";
+import { QdfsError } from "../../core/base/errors.ts";
+import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
+import type { Clock } from "../../core/ports.ts";
 
 const WINDOW_MS = 60_000;
 /** Failures are counted per address, so that nobody can lock a user out from elsewhere by typing its name. */
