@@ -97,6 +97,8 @@ export const MESSAGE_BYTES_MAX = 4 * MIB;
 export const ACCOUNTS_MAX = 1_000;
 /** The S3 users of a cluster. The same limit applies to groups, to named policies and to service accounts. */
 export const USERS_MAX = 10_000;
+/** The people of an LDAP directory who have a key or a recent session. */
+export const LDAP_PEOPLE_MAX = 20_000;
 /** The size of all users, groups, named policies and service accounts together, after compression. */
 export const USERS_BYTES_MAX = 4 * MIB;
 /** Their size before compression, and the size of a file that `qdfs user import` reads. */

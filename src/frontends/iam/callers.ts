@@ -8,6 +8,10 @@ import { S3Error } from "../s3-protocol/s3-error.ts";
 import { noSuchKey, type Secrets, type VerifiedSignature } from "../s3-protocol/secrets.ts";
 import type { AccessKeys } from "./access-keys.ts";
 import { KnownUsers, NOBODY } from "./known-users.ts";
+import type { LdapConfig } from "./ldap/config.ts";
+import type { LdapServer } from "./ldap/connection.ts";
+import { LDAP_TOKEN_PREFIX } from "./ldap/session-token.ts";
+import { LdapSignOn } from "./ldap/sign-on.ts";
 import type { ProviderConfig } from "./oidc/config.ts";
 import { SESSION_TOKEN_PREFIX } from "./oidc/session-token.ts";
 import { SignInRecorder } from "./oidc/sign-in-recorder.ts";
@@ -36,6 +40,8 @@ interface UsersOfAccount {
 
 export class Callers {
   readonly sso: SingleSignOn;
+  /** Undefined: this gateway has no LDAP directory. */
+  readonly ldap: LdapSignOn | undefined;
   readonly #keys: AccessKeys;
   readonly #owners: Owners;
   readonly #runtime: Runtime;
@@ -43,7 +49,14 @@ export class Callers {
   readonly #readNewKeys: () => Promise<void>;
   #users: UsersOfAccount | undefined;
 
-  constructor(keys: AccessKeys, owners: Owners, runtime: Runtime, providers: readonly ProviderConfig[] = []) {
+  constructor(
+    keys: AccessKeys,
+    owners: Owners,
+    runtime: Runtime,
+    providers: readonly ProviderConfig[] = [],
+    ldap?: LdapConfig,
+    ldapServer?: LdapServer,
+  ) {
     this.#keys = keys;
     this.#owners = owners;
     this.#runtime = runtime;
@@ -59,6 +72,7 @@ export class Callers {
       noteSignIn: (signIn, claims) => this.#users?.signIns.note(signIn, claims),
     };
     this.sso = new SingleSignOn(providers, source, runtime);
+    this.ldap = ldap && new LdapSignOn(ldap, source, runtime, ldapServer);
   }
 
   /**
@@ -128,10 +142,13 @@ export class Callers {
 
   #identify(accessKey: string, token: string | undefined, nowMs: number, users: UserDirectory): Identity | undefined {
     // A permanent key works even if the client also sends a token that is left over from a session.
-    const isOfProvider = token?.startsWith(SESSION_TOKEN_PREFIX) && accessKey.startsWith("QDFT");
-    return token !== undefined && isOfProvider
-      ? this.sso.identify(accessKey, token, nowMs, users)
-      : this.#sessions.identify(accessKey, token, nowMs, users);
+    if (token !== undefined && accessKey.startsWith("QDFT")) {
+      if (token.startsWith(SESSION_TOKEN_PREFIX)) return this.sso.identify(accessKey, token, nowMs, users);
+      if (token.startsWith(LDAP_TOKEN_PREFIX)) return this.ldap?.identify(accessKey, token, nowMs, users);
+    }
+    const identity = this.#sessions.identify(accessKey, token, nowMs, users);
+    // Without the directory, nobody might ever notice that the owner of a key has left.
+    return this.ldap === undefined && identity?.caller.kind === "user" && identity.caller.person ? undefined : identity;
   }
 
   /** An unknown key may have been created a moment ago, so the keys are read again before it is refused. */

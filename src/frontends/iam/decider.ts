@@ -32,7 +32,7 @@ import {
 import type { Statement } from "./policy/parse.ts";
 import { type EnforcedPolicy, statementsInForce } from "./policy/policies.ts";
 import { ruleOn, ruleOnMovedUser } from "./policy/user-rights.ts";
-import { userRightsOf } from "./sessions.ts";
+import { isDelegatedSession, userRightsOf } from "./sessions.ts";
 import type { KnownUser } from "./user-directory.ts";
 import { isFromMinio } from "./users/model.ts";
 
@@ -127,7 +127,7 @@ export class Decider {
     const isChange = changesPolicy(action);
     // A policy stored by a temporary session would outlive that session. But the subjects of a provider have nothing except
     // sessions, so theirs count as the user itself unless a session policy limits them.
-    const isDelegated = user.provider === undefined ? signer?.session !== undefined : signer?.session?.policy !== undefined;
+    const isDelegated = user.provider === undefined ? isDelegatedSession(signer?.session) : signer?.session?.policy !== undefined;
     if (isChange && isDelegated) return { grantor: undefined, title: "A temporary session" };
     const policy = bucket === "" ? undefined : await this.policyOf(bucket);
     const needsTags = need.key !== "" && (policy?.needsTags || user.needsTags || signer?.session?.needsTags);

@@ -6,14 +6,16 @@ import { type CallerContext, conditionValues, contextFor } from "./condition-val
 import type { UserAction } from "./policy/actions.ts";
 import type { Question } from "./policy/decide.ts";
 import { isDenied, type Ruling, ruleOn, type UserRights } from "./policy/user-rights.ts";
+import { isDelegatedSession } from "./sessions.ts";
 
 /**
  * Managers are the users who are allowed `admin:*`, the root key, and in an open cluster the key of any gateway. Other
  * keys, service accounts and sessions manage nobody, so that they cannot create credentials that outlast or exceed their own.
+ * The people of an LDAP directory have no secret key, so a sign-in without a session policy takes its place.
  */
 export function isManager(context: CallerContext): boolean {
   const { signer, nowMs } = context;
-  if (signer === undefined || signer.session !== undefined) return false;
+  if (signer === undefined || isDelegatedSession(signer.session)) return false;
   const { caller } = signer;
   if (caller.kind === "user")
     return caller.serviceAccount === undefined && ruleOn(caller.policies, questionFor("Manage", context))?.isAllowed === true;
@@ -33,12 +35,14 @@ export function mayManageOwnServiceAccounts(context: CallerContext): boolean {
 
 /** Whether the caller is a user that signs with its own secret, and no policy denies it `admin:CreateUser`. */
 export function mayChangeOwnSecret(context: CallerContext): boolean {
+  const caller = context.signer?.caller;
+  if (caller?.kind === "user" && caller.person !== undefined) return false;
   return mayActOnItself("ChangeOwnSecret", context);
 }
 
 function mayActOnItself(action: UserAction, context: CallerContext): boolean {
   const { caller, session } = context.signer ?? {};
-  if (caller?.kind !== "user" || caller.serviceAccount !== undefined || session !== undefined) return false;
+  if (caller?.kind !== "user" || caller.serviceAccount !== undefined || isDelegatedSession(session)) return false;
   // A key would outlive the person's account at the provider.
   if (caller.provider !== undefined) return false;
   return !isDenied(caller.policies, questionFor(action, context));
@@ -50,9 +54,13 @@ export function mayAssumeRole(context: CallerContext): boolean {
   return caller?.kind !== "user" || !isDenied(caller.policies, questionFor("AssumeRole", context));
 }
 
-/** The ruling that denies the sign-in to the subject of a provider. Undefined: no policy does. */
-export function denialOfSignIn(context: CallerContext, { granting }: UserRights): Ruling | undefined {
-  const ruling = ruleOn({ granting, limiting: [] }, questionFor("AssumeRoleWithWebIdentity", context));
+/** The ruling that denies the sign-in to the subject of a provider, or to a person. Undefined: no policy does. */
+export function denialOfSignIn(
+  context: CallerContext,
+  { granting }: UserRights,
+  action: UserAction = "AssumeRoleWithWebIdentity",
+): Ruling | undefined {
+  const ruling = ruleOn({ granting, limiting: [] }, questionFor(action, context));
   return ruling?.isAllowed === false ? ruling : undefined;
 }
 

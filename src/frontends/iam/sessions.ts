@@ -49,6 +49,13 @@ export interface Session {
   /** The session policy. Undefined: the session has all permissions of its parent key. */
   readonly policy: Policy | undefined;
   readonly needsTags: boolean;
+  /** A person has begun the session with their password, and not with a key. */
+  readonly isSignIn?: boolean;
+}
+
+/** Whether a session acts for a key or a user, or is limited. The unlimited session of a person counts as the person. */
+export function isDelegatedSession(session: Session | undefined): boolean {
+  return session !== undefined && (!session.isSignIn || session.policy !== undefined);
 }
 
 export interface TemporaryCredentials {
@@ -99,6 +106,8 @@ export class Sessions {
       session = { name: said.name ?? said.nonce, untilMs: said.untilMs, policy, needsTags };
       this.#known.set(token, session);
     }
+    if (user?.person !== undefined && session.policy !== undefined)
+      session = { ...session, policy: { ...session.policy, statements: users.readFor(user.person, session.policy.statements) } };
     return { caller: key, secret: derived.secretKey, session };
   }
 
@@ -134,7 +143,10 @@ export function stsResult(
   const { caller: key, session } = identity;
   const action = parameters.get("Action");
   if (action !== "AssumeRole" && action !== "GetCallerIdentity")
-    throw refused(`the action ${action} of STS`, " It has only AssumeRole, AssumeRoleWithWebIdentity and GetCallerIdentity.");
+    throw refused(
+      `the action ${action} of STS`,
+      " It has only AssumeRole, AssumeRoleWithWebIdentity, AssumeRoleWithLDAPIdentity and GetCallerIdentity.",
+    );
   if (key.kind !== "user" && hasExpired(key, nowMs)) throw new S3Error("AccessDenied", `The key of ${key.name} has expired.`);
   if (action === "AssumeRole") return { action, result: assumeRole(identity, parameters, nowMs, random) };
   const { Arn, id } = session === undefined ? { Arn: userArn(key.name), id: key.name } : assumedRole(key.name, session.name);

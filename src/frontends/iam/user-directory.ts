@@ -2,16 +2,19 @@
 
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { BucketError } from "../../core/bucket-settings/bucket-error.ts";
-import type { ClaimSource } from "./policy/claims.ts";
+import { type ClaimSource, LDAP_CLAIMS } from "./policy/claims.ts";
 import type { Caller } from "./policy/decide.ts";
+import { minioDn } from "./policy/dn.ts";
 import { needsExistingTags, type Statement } from "./policy/parse.ts";
 import { withUsualClaimsOnly } from "./policy/unreviewed.ts";
 import { parseUserPolicy, withClaims } from "./policy/user-dialect.ts";
 import type { AttachedPolicy, UserRights } from "./policy/user-rights.ts";
+import { mappingsFor } from "./users/ldap-mappings.ts";
 import {
   type Group,
   isFromMinio,
   MINIO_ID_PREFIX,
+  type Person,
   type ProviderRules,
   type ServiceAccount,
   type User,
@@ -37,7 +40,9 @@ export interface KnownUser extends Caller {
   readonly sessionBinding: string;
   /** The OpenID Connect provider through which the caller has signed in. Then `user` is not stored, and `secret` is empty. */
   readonly provider?: string;
-  /** What that provider calls the person. It need not be unique. */
+  /** The caller is from an LDAP directory. Then `user` is not stored, and only its service accounts have a secret. */
+  readonly person?: Person;
+  /** What that provider or directory calls the person. It need not be unique. */
   readonly displayName?: string | undefined;
 }
 
@@ -69,6 +74,8 @@ export class UserDirectory {
   readonly users: Users;
   readonly #known = new Map<string, KnownUser>();
   readonly #named = new Map<string, Attached>();
+  readonly #people = new WeakMap<Person, KnownUser>();
+  #peopleById: ReadonlyMap<string, Person> | undefined;
   #groupsByMember: Map<string, Group[]> | undefined;
 
   constructor(users: Users) {
@@ -112,8 +119,86 @@ export class UserDirectory {
     };
   }
 
+  personWithId(id: string): Person | undefined {
+    this.#peopleById ??= new Map(this.users.ldap?.people.values().map((person) => [person.id, person]));
+    return this.#peopleById.get(id);
+  }
+
+  /** The same user or person in this state of the users. Undefined: it has been removed, or its sessions have ended. */
+  again({ name, person, sessionBinding }: KnownUser, nowMs: number): KnownUser | undefined {
+    const stored = person && this.personWithId(person.id);
+    const current = person === undefined ? this.get(name, nowMs) : stored && this.ofPerson(stored);
+    return current?.sessionBinding === sessionBinding ? current : undefined;
+  }
+
+  /** A person with the policies of their entry and of their groups. Undefined: they are suspended. */
+  ofPerson(person: Person): KnownUser | undefined {
+    if (person.suspension !== undefined) return undefined;
+    const cached = this.#people.get(person);
+    if (cached !== undefined) return cached;
+    const { name, id, sessionEpoch, createdAtMs, updatedAtMs } = person;
+    const mappings = mappingsFor(this.users, person);
+    const granting = mappings
+      .flatMap(({ kind, dn, policies }) =>
+        policies.map((policy) => this.#policy(policy, `the LDAP ${kind} ${dn}`, isFromMinio(person))),
+      )
+      .map((policy) => this.#readFor(person, policy));
+    const policies = [...new Set(mappings.flatMap((mapping) => mapping.policies))].sort();
+    const known: KnownUser = {
+      kind: "user",
+      name,
+      accessKey: name,
+      secret: "",
+      user: { name, id, secretKey: "", isEnabled: true, sessionEpoch, policies, createdAtMs, updatedAtMs },
+      serviceAccount: undefined,
+      policies: { granting, limiting: [] },
+      needsTags: granting.some(needsExistingTags),
+      sessionBinding: `${id}:${sessionEpoch}`,
+      person,
+      displayName: person.loginName,
+    };
+    this.#people.set(person, known);
+    return known;
+  }
+
+  /** The statements with the person's names and groups put in. */
+  readFor({ name, loginName, dn, groups }: Person, statements: readonly Statement[]): readonly Statement[] {
+    const values: Readonly<Record<string, readonly string[]>> = {
+      [LDAP_CLAIMS.user]: [minioDn(dn)],
+      [LDAP_CLAIMS.username]: [loginName],
+      [LDAP_CLAIMS.groups]: groups,
+    };
+    // The folder of that name belongs to the local user. With a slash, the folder would lie inside that of somebody else.
+    const isTaken = this.users.users.get(loginName)?.isEnabled === true || /[/=]/.test(loginName);
+    const get = (claim: string): readonly string[] => (Object.hasOwn(values, claim) ? values[claim] : undefined) ?? [];
+    return withClaims(statements, { get, userNames: isTaken ? [name] : [loginName, name] });
+  }
+
+  #readFor(person: Person, { title, statements }: AttachedPolicy): AttachedPolicy {
+    return { title, statements: this.readFor(person, statements) };
+  }
+
+  #loadKeyOf(person: Person, serviceAccount: ServiceAccount): KnownUser | undefined {
+    const { accessKey, secretKey, isEnabled, userId, policy, updatedAtMs } = serviceAccount;
+    const owner = isEnabled && userId === person.id ? this.ofPerson(person) : undefined;
+    if (owner === undefined) return undefined;
+    const limiting = limitOf(accessKey, policy, isFromMinio(person)).map((limit) => this.#readFor(person, limit));
+    const known: KnownUser = {
+      ...owner,
+      secret: secretKey,
+      serviceAccount,
+      policies: { granting: owner.policies.granting, limiting },
+      needsTags: owner.needsTags || limiting.some(needsExistingTags),
+      sessionBinding: `${owner.sessionBinding}:${updatedAtMs}`,
+    };
+    this.#known.set(accessKey, known);
+    return known;
+  }
+
   #load(accessKey: string): KnownUser | undefined {
     const serviceAccount = this.users.serviceAccounts.get(accessKey);
+    const person = serviceAccount && this.users.ldap?.people.get(serviceAccount.user);
+    if (serviceAccount !== undefined && person !== undefined) return this.#loadKeyOf(person, serviceAccount);
     const user = this.users.users.get(serviceAccount?.user ?? accessKey);
     if (user === undefined || !user.isEnabled) return undefined;
     if (serviceAccount !== undefined && (!serviceAccount.isEnabled || serviceAccount.userId !== user.id)) return undefined;
@@ -122,9 +207,7 @@ export class UserDirectory {
       ...user.policies.map((name) => this.#policy(name, `the user ${user.name}`, isMoved)),
       ...this.#groupsOf(user).flatMap((group) => this.#policiesOf(group, isMoved)),
     ];
-    const text = serviceAccount?.policy;
-    const limiting =
-      text === undefined ? [] : [titled(statementsOf(text, isMoved), `The policy of the service account ${accessKey}`)];
+    const limiting = limitOf(accessKey, serviceAccount?.policy, isMoved);
     const known: KnownUser = {
       kind: "user",
       name: user.name,
@@ -180,6 +263,10 @@ export function statementsOf(text: string, isMoved: boolean): Attached {
     if (error instanceof BucketError) return undefined;
     throw error;
   }
+}
+
+function limitOf(accessKey: string, text: string | undefined, isMoved: boolean): readonly AttachedPolicy[] {
+  return text === undefined ? [] : [titled(statementsOf(text, isMoved), `The policy of the service account ${accessKey}`)];
 }
 
 /** A policy that cannot be read may contain a Deny, so it denies everything. */

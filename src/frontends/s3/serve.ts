@@ -37,6 +37,7 @@ import type { GatewayPort } from "../../core/wire/generated/messages.ts";
 import { Buckets } from "../buckets/buckets.ts";
 import { type AccessKeys, keysOfAccounts, type PendingKey } from "../iam/access-keys.ts";
 import type { AccessKey } from "../iam/keys/open-keys.ts";
+import type { LdapConfig } from "../iam/ldap/config.ts";
 import type { ProviderConfig } from "../iam/oidc/config.ts";
 import { AdminApi } from "./admin/admin-api.ts";
 import { BackupMetrics } from "./backup-metrics.ts";
@@ -114,6 +115,7 @@ export interface S3Options {
   readonly kms?: GatewayParts["kms"];
   /** The OpenID Connect providers. All gateways of a cluster need the same ones. */
   readonly providers?: readonly ProviderConfig[] | undefined;
+  readonly ldap?: LdapConfig | undefined;
   /** The directory with the certificate authorities that this process trusts, for the further gateway processes of the port. */
   readonly authoritiesDir?: string | undefined;
   /** Who may read the metrics of the whole cluster through this gateway. */
@@ -242,7 +244,16 @@ async function assembleGateway(options: S3Options, resources: Resources): Promis
   const sources = webhooks.length === 0 ? undefined : new EventSources(isFirstOnPort(options) ? undefined : forward);
   const formats = new WebhookFormats(client, webhooks, options);
   const readNotifier = new ReadNotifier(webhooks, runtime, formats);
-  const common = { client, runtime, region, sources, readNotifier, providers: options.providers, kms: options.kms };
+  const common = {
+    client,
+    runtime,
+    region,
+    sources,
+    readNotifier,
+    providers: options.providers,
+    ldap: options.ldap,
+    kms: options.kms,
+  };
   const proxies = (options.trustedProxies ?? []).map(parseAddressRange);
   const isTrustedProxy = (address: string): boolean => proxies.some((isInside) => isInside?.(address));
   const { corsOrigins, guessesFormTypes } = options;

@@ -119,7 +119,7 @@ test("a session records only the claims that its policies use", () => {
 test("bucket policies refuse claims, and a mistake is refused even in a statement that does not apply", () => {
   for (const source of [on("Deny", "b/<sub>"), on("Deny", "b/*", { Null: { "jwt:sub": true } })])
     expect(() => parsePolicy(textOf({ ...source, Principal: "*" }), "b")).toThrow("only in named policies");
-  expect(() => parsed(on("Allow", `<sub>/$\{ldap:user}`))).toThrow("not supported");
+  expect(() => parsed(on("Allow", `<sub>/$\{ldap:nothing}`))).toThrow("not supported");
   expect(() => parsed(on("Allow", "*", { Odd: { "jwt:sub": "<sub>" } }))).toThrow("not supported");
 });
 

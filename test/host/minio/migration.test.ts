@@ -537,7 +537,7 @@ test("policies with claims are kept, and a stored OpenID provider is an obstacle
 
 test("with a provider, a policy that is left out denies everything, because tokens still name it", async () => {
   const minio = new MinioWriter(newDir());
-  minio.policy("limits", statement("Deny", "GetObject", "*", { Condition: { StringEquals: { "ldap:user": "a" } } }));
+  minio.policy("limits", statement("Deny", "GetObject", "*", { Condition: { StringEquals: { "ldap:nothing": "a" } } }));
   minio.policy("kept", statement("Allow", "GetObject", "*"));
   const policiesWith = async (providers) => {
     const parts = {

@@ -81,7 +81,13 @@ export type Action = (typeof OF_OBJECTS)[number] | (typeof OF_BUCKETS)[number];
  * What the policy of a user can say besides S3 actions. `Manage` is all of MinIO's `admin:` actions together. The other two are
  * allowed unless a statement denies them.
  */
-export type UserAction = "Manage" | "ManageOwnServiceAccounts" | "ChangeOwnSecret" | "AssumeRole" | "AssumeRoleWithWebIdentity";
+export type UserAction =
+  | "Manage"
+  | "ManageOwnServiceAccounts"
+  | "ChangeOwnSecret"
+  | "AssumeRole"
+  | "AssumeRoleWithWebIdentity"
+  | "AssumeRoleWithLDAPIdentity";
 
 /** What the public ACL of a bucket allows. */
 export const LISTINGS: readonly Action[] = ["ListBucket", "ListBucketVersions", "ListBucketMultipartUploads"];

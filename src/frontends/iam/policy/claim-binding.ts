@@ -5,6 +5,7 @@
 import { createHash } from "node:crypto";
 import { type ClaimSource, claimNamedBy, claimVariablesIn, NO_CLAIMS, variableValue } from "./claims.ts";
 import { type Condition, parseCondition } from "./conditions.ts";
+import { dnKey } from "./dn.ts";
 import { type Dialect, strictCondition, type WrittenCondition } from "./spellings.ts";
 
 /** Replaces a condition that the claims do not meet. Its key has a value even in hypothetical questions. */
@@ -38,13 +39,16 @@ export function entriesInForce(
 }
 
 /** What remains to be checked at each request. Undefined: nothing does. @throws BucketError MalformedPolicy */
-export function remainingCondition(written: WrittenCondition, isDeny: boolean, dialect: Dialect): Condition | undefined {
+export function remainingCondition(given: WrittenCondition, isDeny: boolean, spelled: Dialect): Condition | undefined {
+  const { written, dialect } = withComparableDns(given, spelled);
   // All values are parsed first, so that the validity of a policy does not depend on the claims.
   const whole = strictCondition(written, isDeny, dialect);
   const values = entriesInForce(written.values, written.operator.includes("Not"), isDeny, dialect);
   if (values === undefined) return NEVER;
   const condition = values.length === written.values.length ? whole : strictCondition({ ...written, values }, isDeny, dialect);
   const name = claimNamedBy(written.key);
+  const userNames = /^aws:user(?:name|id)$/i.test(written.key) ? dialect.claims?.userNames : undefined;
+  if (userNames !== undefined) return holdsForAnyOf(userNames, condition, written) ? undefined : NEVER;
   if (name === undefined) return condition;
   const claimed = valuesFor(written, name, dialect);
   if (claimed === "any") return undefined;
@@ -59,6 +63,26 @@ export function remainingCondition(written: WrittenCondition, isDeny: boolean, d
   if (claimed.length > 1) dialect.claims?.noteOutcome?.(question(), holdsFor);
   if (values.some((text) => /\$\{aws:/i.test(text))) return { ...NEVER, holds: (_, userName) => holdsFor(userName) };
   return holdsFor(undefined) ? undefined : NEVER;
+}
+
+/** A person answers to each of their names, so a negated condition must hold for all of them. */
+function holdsForAnyOf(names: readonly string[], { holds }: Condition, { operator }: WrittenCondition): boolean {
+  const results = names.map((name) => holds([name], name));
+  return operator.includes("Not") ? !results.includes(false) : results.includes(true);
+}
+
+/** A condition on `ldap:…` compares as a directory does, so that no spelling of a name or a DN escapes a Deny. */
+function withComparableDns(written: WrittenCondition, dialect: Dialect): { written: WrittenCondition; dialect: Dialect } {
+  const { claims } = dialect;
+  if (claims === undefined || !/^ldap:/i.test(written.key)) return { written, dialect };
+  const get: ClaimSource["get"] = (name) => {
+    const values = claims.get(name);
+    return typeof values === "object" ? values.map(dnKey) : values;
+  };
+  return {
+    written: { ...written, values: written.values.map(dnKey) },
+    dialect: { ...dialect, claims: { ...claims, get, userNames: claims.userNames?.map(dnKey) } },
+  };
 }
 
 /** The values of its claim that a condition sees. Undefined: they are unknown. */

@@ -1,7 +1,7 @@
 /**
  * The claims of an OpenID Connect token, as policies use them in `${jwt:CLAIM}` and in conditions on `jwt:CLAIM`. Claims do not
  * change during a session, so they are put into its statements when these are parsed. Whatever evaluates or analyses a statement
- * then sees only ordinary patterns and conditions. Pure.
+ * then sees only ordinary patterns and conditions. The keys `ldap:…` of a person from a directory work in the same way. Pure.
  */
 import { claimsAt, valuesIn } from "./claim-paths.ts";
 
@@ -14,6 +14,8 @@ export type Claims = ReadonlyMap<string, readonly string[]>;
 /** "any" is for questions about everybody who might sign in. Such statements must not decide real requests. */
 export interface ClaimSource {
   get(name: string): readonly string[] | "any" | undefined;
+  /** The names that `aws:username` stands for, if not only that of the caller. As a variable, it is the first one. */
+  readonly userNames?: readonly string[] | undefined;
   /** The claims that MinIO takes for absent. They must give no right that their absence would not give. */
   readonly hiddenOnMinio?: readonly string[] | undefined;
   /** The claims that are present, but have no values that could be compared. Only the operator Null can decide about them. */
@@ -46,8 +48,12 @@ export function isHiddenOnMinio(payload: Readonly<Record<string, unknown>>, name
 export const NO_CLAIMS: ClaimSource = { get: () => [] };
 export const ANY_CLAIMS: ClaimSource = { get: () => "any" };
 
+/** No claim that a policy names with `jwt:` has a space in its name. */
+export const LDAP_CLAIMS = { user: "ldap user", username: "ldap username", groups: "ldap groups" } as const;
+
 /** The name of the claim in a condition key or a variable. Undefined: the key is about something else. */
 export function claimNamedBy(key: string): string | undefined {
+  if (/^ldap:(?:user|username|groups)$/i.test(key)) return key.toLowerCase().replace(":", " ");
   return /^jwt:([^\s,{}]+)$/i.exec(key)?.[1]?.toLowerCase();
 }
 

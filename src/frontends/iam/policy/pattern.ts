@@ -32,10 +32,11 @@ export function parsePattern(text: string, { hasWildcards, hasVariables, claims 
     const variable = hasVariables ? /^\$\{([^{}]*)\}$/.exec(part)?.[1] : undefined;
     if (variable === undefined) return part;
     if (/^[*?$]$/.test(variable)) return variable;
-    if (/^aws:user(?:name|id)$/i.test(variable)) return USER_NAME;
+    if (/^aws:user(?:name|id)$/i.test(variable)) return claims?.userNames?.[0] ?? USER_NAME;
     const claim = claimNamedBy(variable);
     if (claim !== undefined && claims !== undefined) return variableValue(claims, claim) ?? ANY_TEXT;
-    const known = claims === undefined ? "aws:username and aws:userid" : "aws:username, aws:userid and jwt:CLAIM";
+    const known =
+      claims === undefined ? "aws:username and aws:userid" : "aws:username, aws:userid, ldap:username, ldap:user and jwt:CLAIM";
     const why = claim === undefined ? `Only ${known} are.` : CLAIMS_ARE_FOR_USERS;
     throw new BucketError("MalformedPolicy", `The variable ${part} is not supported. ${why}`);
   });

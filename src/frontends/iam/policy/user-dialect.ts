@@ -39,6 +39,7 @@ const DENIED_BY: readonly (readonly [UserAction, readonly string[]])[] = [
   ["ChangeOwnSecret", ["admin:createuser"]],
   ["AssumeRole", ["sts:assumerole"]],
   ["AssumeRoleWithWebIdentity", ["sts:assumerolewithwebidentity"]],
+  ["AssumeRoleWithLDAPIdentity", ["sts:assumerolewithldapidentity"]],
 ];
 
 /** The statements are those for a caller without claims. @throws BucketError MalformedPolicy */
@@ -53,9 +54,13 @@ export function parseUserPolicy(text: string, isOfMovedUser = false): Policy {
 export function withClaims(statements: readonly Statement[], claims: ClaimSource): readonly Statement[] {
   return statements.flatMap((statement, at) => {
     const { source, dialect, usedClaims } = statement;
-    if (usedClaims === undefined) return statement;
+    if (usedClaims === undefined && !(claims.userNames && usesUserName(source))) return statement;
     return source === statements[at - 1]?.source ? [] : statementsOf(source, { ...dialect, claims });
   });
+}
+
+function usesUserName(source: StatementSource): boolean {
+  return /aws:user(?:name|id)/i.test(JSON.stringify(source));
 }
 
 function variablesIn(source: StatementSource, { hasVariables }: Dialect): readonly string[] {

@@ -15,6 +15,7 @@ import {
   holdersOf,
   type KeyLimit,
   type NamedPolicy,
+  ownerOf,
   type ServiceAccount,
   type User,
   type Users,
@@ -208,8 +209,8 @@ export function removePolicy(name: string): Change {
     if (!before.policies.has(name) && BUILT_IN_POLICIES.has(name))
       refuse("PolicyIsBuiltIn", `the policy ${name} is built in, and cannot be removed`);
     if (isAttached(before, name)) {
-      const { users, groups } = holdersOf(before, name);
-      const holders = [...users, ...groups.map((group) => `the group ${group}`)];
+      const { users, groups, ldap } = holdersOf(before, name);
+      const holders = [...users, ...groups.map((group) => `the group ${group}`), ...ldap];
       refuse("PolicyInUse", `the policy ${name} is still attached to ${someOf(holders)}`);
     }
     return { ...before, policies: replaceEntry(before.policies, name, undefined) };
@@ -238,7 +239,7 @@ export function addServiceAccount(
 ): Change {
   return (before, context) => {
     const { nowMs } = context;
-    const owner = { user, userId: requireUser(before, user).id };
+    const owner = { user, userId: (ownerOf(before, user) ?? requireUser(before, user)).id };
     if (accessKey === ROOT_USER) refuseRootName();
     requireUnusedAccessKey(before, accessKey, context);
     const blank = { accessKey, secretKey: "", ...owner, isEnabled: true, name: "", description: "", expiresAtMs: 0 };

@@ -71,8 +71,9 @@ export function replaceEntry<Entry extends UsersEntry>(
   return result;
 }
 
-/** Whether any user or group has the policy. Only a draft knows this without a search. */
-export function isAttached({ users, groups }: Users, policy: string): boolean {
+/** Whether any user, group or entry of the directory has the policy. Only a draft knows this without a search. */
+export function isAttached({ users, groups, ldap }: Users, policy: string): boolean {
+  if (ldap?.mappings.values().some(({ policies }) => policies.includes(policy))) return true;
   return [users, groups].some((holders) =>
     holders instanceof DraftMap
       ? (holders.attachments.get(policy) ?? 0) > 0

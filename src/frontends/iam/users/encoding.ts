@@ -13,6 +13,7 @@ import { USERS_BYTES_MAX, USERS_TEXT_BYTES_MAX } from "../../../core/limits.ts";
 import type { Random } from "../../../core/ports.ts";
 import type { AccessKey } from "../keys/open-keys.ts";
 import { unknownSecret } from "./changes.ts";
+import { decodeLdap, encodeLdap, StoredLdap } from "./ldap-encoding.ts";
 import { KEY_LIMITS, type Users } from "./model.ts";
 import { decodePolicies } from "./stored-policies.ts";
 import { UsersError } from "./users-error.ts";
@@ -80,6 +81,7 @@ const Listed = v.looseObject({
   reviewedPolicies: v.optional(v.array(v.looseObject(ENTRIES.reviewedPolicy))),
   imported: v.optional(Names),
   oidc: v.optional(Oidc),
+  ldap: v.optional(StoredLdap),
 });
 /** The secrets of the users and then of the service accounts, in the order of the first line. */
 const Secrets = v.object({ hash: v.string(), secrets: Names });
@@ -97,6 +99,7 @@ export function encodeUsers(all: Users, account: AccessKey | undefined, random: 
     groups: [...all.groups.values()],
     policies: [...all.policies.values()],
     serviceAccounts: serviceAccounts.map(({ secretKey, ...serviceAccount }) => serviceAccount),
+    ldap: all.ldap && encodeLdap(all.ldap),
   });
   const secrets = JSON.stringify({ hash: hashOf(listed), secrets: [...users, ...serviceAccounts].map((one) => one.secretKey) });
   requireReadable(Listed, listed);
@@ -114,7 +117,7 @@ export function encodeUsers(all: Users, account: AccessKey | undefined, random: 
 /** @throws QdfsError CORRUPT */
 export function decodeUsers(bytes: Uint8Array, account: AccessKey | undefined, random: Random): DecodedUsers {
   const [first = "", second = ""] = inflated(bytes).split("\n");
-  const { reviewedPolicies, ...listed } = parsed(Listed, first);
+  const { reviewedPolicies, ldap, ...listed } = parsed(Listed, first);
   const { origin, found } = secretsIn(second, account);
   const count = listed.users.length + listed.serviceAccounts.length;
   if (found !== undefined && (found.hash !== hashOf(first) || found.secrets.length !== count)) throw corrupt();
@@ -124,6 +127,7 @@ export function decodeUsers(bytes: Uint8Array, account: AccessKey | undefined, r
   };
   const users: Users = {
     ...listed,
+    ...(ldap && { ldap: decodeLdap(ldap) }),
     users: new Map(listed.users.map((user, at) => [user.name, { ...user, ...secretAt(at) }])),
     groups: new Map(listed.groups.map((group) => [group.name, group])),
     policies: new Map(decodePolicies({ ...listed, reviewedPolicies }).map((policy) => [policy.name, policy])),

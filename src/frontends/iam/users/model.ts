@@ -1,4 +1,5 @@
 /** The S3 users of a cluster, with their groups, named policies and service accounts. Times are Unix times. Pure. */
+import { dnKey } from "../policy/dn.ts";
 
 export interface User {
   /** The name is also the user's access key. */
@@ -112,6 +113,61 @@ export interface OidcState {
   readonly recordings?: number | undefined;
 }
 
+/** Why the sessions and keys of a person do not work. Each text completes "because …". */
+export const SUSPENSION_REASONS = {
+  gone: "the user filter no longer finds the entry",
+  disabled: "the account is disabled in the directory",
+  expired: "the account has expired in the directory",
+  ambiguous: "the name fits several entries of the directory",
+  unchecked: "the directory has not confirmed the entry yet",
+} as const;
+export type Suspension = keyof typeof SUSPENSION_REASONS;
+export const SUSPENSIONS = Object.keys(SUSPENSION_REASONS) as readonly Suspension[];
+
+/** Somebody from an LDAP directory, as the directory has last described them. Their keys are service accounts. */
+export interface Person {
+  /** `ldap=` and the encoded login name. It is unique, and changes with the login name. */
+  readonly name: string;
+  /** See User. */
+  readonly id: string;
+  /** As the directory spells it. */
+  readonly loginName: string;
+  readonly dn: string;
+  /** The entry's `entryUUID` or `objectGUID`, if it has one. */
+  readonly entryId?: string | undefined;
+  /** The sorted DNs of all groups, so that a policy applies as soon as it is attached to one. */
+  readonly groups: readonly string[];
+  readonly suspension?: Suspension | undefined;
+  /** Sessions end when it rises. */
+  readonly sessionEpoch: number;
+  /** No session lasts longer. Afterwards, a person without keys is forgotten. */
+  readonly keptUntilMs: number;
+  readonly createdAtMs: number;
+  /** Rises with every change except one of `keptUntilMs`. */
+  readonly updatedAtMs: number;
+}
+
+/** An entry of an LDAP directory to which policies can be attached. */
+export interface LdapHolder {
+  readonly kind: "user" | "group";
+  readonly dn: string;
+}
+
+export interface LdapMapping extends LdapHolder {
+  /** Sorted, and never empty. */
+  readonly policies: readonly string[];
+  readonly updatedAtMs: number;
+}
+
+export interface LdapState {
+  /** A random secret, from which the keys of sessions derive. */
+  readonly salt: string;
+  /** By name. */
+  readonly people: ReadonlyMap<string, Person>;
+  /** By `mappingKey`. */
+  readonly mappings: ReadonlyMap<string, LdapMapping>;
+}
+
 export interface Users {
   /** Rises with each stored change, so that a gateway notices an outdated copy. It is 0 if nothing is stored. */
   readonly serial: number;
@@ -127,6 +183,8 @@ export interface Users {
   readonly imported?: readonly string[] | undefined;
   /** Undefined until a gateway has a provider. */
   readonly oidc?: OidcState | undefined;
+  /** Undefined until an entry of an LDAP directory gets a policy or a key. */
+  readonly ldap?: LdapState | undefined;
 }
 
 export const NO_USERS: Users = {
@@ -140,12 +198,26 @@ export const NO_USERS: Users = {
 /** The ID of a user from MinIO begins with this text. */
 export const MINIO_ID_PREFIX = "minio-";
 
-export function isFromMinio({ id }: User): boolean {
+export function isFromMinio({ id }: Pick<User, "id">): boolean {
   return id.startsWith(MINIO_ID_PREFIX);
 }
 
-export function isEmpty({ users, groups, policies }: Users): boolean {
-  return users.size + groups.size + policies.size === 0;
+export function isEmpty({ users, groups, policies, serviceAccounts, ldap }: Users): boolean {
+  return users.size + groups.size + policies.size + serviceAccounts.size + (ldap?.mappings.size ?? 0) === 0;
+}
+
+export function mappingKey({ kind, dn }: LdapHolder): string {
+  return `${kind} ${dnKey(dn)}`;
+}
+
+/** The stored state, or else an empty one with a new salt. */
+export function ldapStateOf({ ldap }: Users, random: { hex(digits: number): string }): LdapState {
+  return ldap ?? { salt: random.hex(64), people: new Map(), mappings: new Map() };
+}
+
+/** The user or the person with this name. Both can own service accounts. */
+export function ownerOf({ users, ldap }: Users, name: string): User | Person | undefined {
+  return users.get(name) ?? ldap?.people.get(name);
 }
 
 /** The groups of which the user is a member, including disabled ones. This searches all groups. */
@@ -175,9 +247,10 @@ export function expiredAmong(accounts: Iterable<ServiceAccount>, nowMs: number):
   return expired.sort((a, b) => a.expiresAtMs - b.expiresAtMs);
 }
 
-/** The names of the users and groups to which the policy is attached. */
-export function holdersOf(all: Users, policy: string): { readonly users: string[]; readonly groups: string[] } {
+/** The names of the users and groups to which the policy is attached, and the DNs of such entries of the directory. */
+export function holdersOf(all: Users, policy: string): Readonly<Record<"users" | "groups" | "ldap", string[]>> {
   const names = (holders: Iterable<User | Group>): string[] =>
     [...holders].flatMap(({ name, policies }) => (policies.includes(policy) ? name : [])).sort();
-  return { users: names(all.users.values()), groups: names(all.groups.values()) };
+  const ldap = [...(all.ldap?.mappings.values() ?? [])].flatMap(({ dn, policies }) => (policies.includes(policy) ? dn : []));
+  return { users: names(all.users.values()), groups: names(all.groups.values()), ldap: ldap.sort() };
 }

@@ -15,6 +15,9 @@ import { Callers } from "../../iam/callers.ts";
 import type { Arrival } from "../../iam/condition-values.ts";
 import { notSigned } from "../../iam/decider.ts";
 import { USER_RECHECK_MS } from "../../iam/known-users.ts";
+import type { LdapConfig } from "../../iam/ldap/config.ts";
+import type { LdapServer } from "../../iam/ldap/connection.ts";
+import { assumeRoleWithLdapIdentity, LDAP_IDENTITY } from "../../iam/ldap/ldap-identity.ts";
 import { mayAssumeRole } from "../../iam/managing.ts";
 import type { ProviderConfig } from "../../iam/oidc/config.ts";
 import { assumeRoleWithWebIdentity, WEB_IDENTITY } from "../../iam/oidc/web-identity.ts";
@@ -65,6 +68,9 @@ export interface GatewayParts {
   /** The names of the webhooks that buckets may notify. */
   readonly webhooks: ReadonlySet<string>;
   readonly providers?: readonly ProviderConfig[] | undefined;
+  readonly ldap?: LdapConfig | undefined;
+  /** Takes the place of the directory that `ldap` names. */
+  readonly ldapServer?: LdapServer | undefined;
   readonly kms?: Call["kms"];
   readonly readNotifier?: ReadNotifier | undefined;
   readonly sources?: EventSources | undefined;
@@ -176,7 +182,7 @@ export class Gateway {
     this.#refusals = new RefusalLog(parts.runtime);
     this.requestLog = parts.requestLog;
     this.#owners = new Owners(parts.client, parts.runtime, parts.keys);
-    this.callers = new Callers(parts.keys, this.#owners, parts.runtime, parts.providers);
+    this.callers = new Callers(parts.keys, this.#owners, parts.runtime, parts.providers, parts.ldap, parts.ldapServer);
     this.#admin = parts.adminFor?.(this.callers, this.#owners, parts.runtime);
     this.#views = new Views(this.#owners.gateway, parts.runtime);
     this.#listeners = new Listeners(parts.runtime.timers, parts.siblings, parts.client.cacheGroup);
@@ -416,6 +422,18 @@ export class Gateway {
     return result;
   }
 
+  async #signInPerson(
+    asked: ReadonlyMap<string, string>,
+    arrival: Arrival,
+    record: RequestRecord | undefined,
+  ): Promise<XmlElements> {
+    if (record !== undefined) record.operation = LDAP_IDENTITY;
+    const nowMs = signingTimeMs(this.#parts.runtime.clock);
+    const { signIn, accessKey, result } = await assumeRoleWithLdapIdentity(this.callers.ldap, asked, nowMs, arrival);
+    if (record !== undefined) Object.assign(record, { who: userAuthor(signIn.name), displayName: signIn.displayName, accessKey });
+    return result;
+  }
+
   /** Handles an STS request. As in MinIO, STS shares the S3 endpoint, but its errors have their own XML format. */
   async #answerSts(
     request: S3Request,
@@ -435,6 +453,7 @@ export class Gateway {
       const asked = new Map([...request.query, ...new URLSearchParams(body)]);
       const arrival = this.arrivalOf(request, peer);
       if (asked.get("Action") === WEB_IDENTITY) return answer(WEB_IDENTITY, await this.#signIn(asked, arrival, record));
+      if (asked.get("Action") === LDAP_IDENTITY) return answer(LDAP_IDENTITY, await this.#signInPerson(asked, arrival, record));
       const { signer } = await this.callers.authenticate(nowMs, (secrets) =>
         verifySignatureNow(request, recordingKey(record, secrets, this.callers), runtime.clock, body),
       );

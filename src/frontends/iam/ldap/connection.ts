@@ -1,0 +1,160 @@
+/** Connections to an LDAP server. This is the only file that speaks the protocol, and it loads `ldapts` at the first use. */
+import { resolveSrv } from "node:dns/promises";
+import { isIP } from "node:net";
+import { type ConnectionOptions, getCACertificates } from "node:tls";
+import type { Client, Entry as FoundEntry } from "ldapts";
+import { messageOf } from "../../../core/base/errors.ts";
+import { S3Error } from "../../s3-protocol/s3-error.ts";
+import type { LdapConfig } from "./config.ts";
+import type { Entry } from "./entries.ts";
+
+const CONNECT_MS = 5_000;
+const ANSWER_MS = 10_000;
+/** Below the usual size limits: 500 in OpenLDAP, and 1,000 in Active Directory. */
+const PAGE_ENTRIES = 250;
+export const NO_SUCH_OBJECT = 32;
+const RESULTS: Readonly<Record<number, string>> = {
+  3: "the search took longer than the directory allows",
+  4: "there are more results than the directory's size limit allows",
+  8: "the directory demands TLS",
+  13: "the directory demands TLS",
+  32: "the entry does not exist, or the account may not read it",
+  34: "the DN is not valid",
+  49: "the DN or the password is wrong",
+  50: "the account lacks the right",
+};
+
+/** The directory cannot be reached, or has refused a request. The message may have DNs, so it is not for strangers. */
+export class DirectoryFailure extends S3Error {
+  /** The LDAP result code. Undefined: the directory has not answered. */
+  readonly resultCode: number | undefined;
+
+  constructor(message: string, resultCode?: number) {
+    super("ServiceUnavailable", message);
+    this.resultCode = resultCode;
+  }
+}
+
+export interface Search {
+  readonly base: string;
+  readonly scope: "base" | "sub";
+  readonly filter: string;
+  readonly attributes: readonly string[];
+}
+
+export interface LdapConnection {
+  /** Returns all results or none. Referrals to other servers are not followed. @throws DirectoryFailure */
+  search(search: Search): Promise<readonly Entry[]>;
+  close(): Promise<void>;
+}
+
+export interface LdapServer {
+  /** Connects and binds. @throws DirectoryFailure */
+  open(dn: string, password: string): Promise<LdapConnection>;
+}
+
+interface Endpoint {
+  readonly host: string;
+  readonly port: number;
+}
+
+export class RemoteServer implements LdapServer {
+  readonly #config: LdapConfig;
+  /** The server that has last answered. It is tried first. */
+  #lastHost: string | undefined;
+
+  constructor(config: LdapConfig) {
+    this.#config = config;
+  }
+
+  async open(dn: string, password: string): Promise<LdapConnection> {
+    let failure = new DirectoryFailure(`No SRV record of ${this.#config.host} names an LDAP server.`);
+    for (const endpoint of await this.#endpoints()) {
+      try {
+        const connection = await this.#openAt(endpoint, dn, password);
+        this.#lastHost = endpoint.host;
+        return connection;
+      } catch (error) {
+        // A refused password is not tried at further servers, because each attempt counts towards a lockout.
+        if (!(error instanceof DirectoryFailure) || error.resultCode !== undefined) throw error;
+        failure = error;
+      }
+    }
+    throw failure;
+  }
+
+  async #endpoints(): Promise<readonly Endpoint[]> {
+    const { host, port, srvRecord } = this.#config;
+    if (srvRecord === undefined) return [{ host, port }];
+    const name = srvRecord === "on" ? host : `_${srvRecord}._tcp.${host}`;
+    const records = await attempt(`The SRV records of ${name} cannot be read`, () => resolveSrv(name));
+    const rank = (one: (typeof records)[number]): number => (one.name === this.#lastHost ? -1 : one.priority);
+    return records.sort((a, b) => rank(a) - rank(b) || b.weight - a.weight).map((one) => ({ host: one.name, port: one.port }));
+  }
+
+  async #openAt({ host, port }: Endpoint, dn: string, password: string): Promise<LdapConnection> {
+    const { Client } = await import("ldapts");
+    const { tls, authorities, skipsVerify } = this.#config;
+    const url = `${tls === "ldaps" ? "ldaps" : "ldap"}://${isIP(host) === 6 ? `[${host}]` : host}:${port}`;
+    const tlsOptions: ConnectionOptions = {
+      rejectUnauthorized: !skipsVerify,
+      ...(isIP(host) === 0 && { servername: host }),
+      ...(authorities.length > 0 && { ca: [...getCACertificates("default"), ...authorities] }),
+    };
+    const client = new Client({ url, connectTimeout: CONNECT_MS, timeout: ANSWER_MS, ...(tls === "ldaps" && { tlsOptions }) });
+    const close = (): Promise<void> => client.unbind().catch(() => {}); // the socket is closed in any case
+    try {
+      if (tls === "starttls")
+        await client.startTLS(tlsOptions).catch((error: unknown) => {
+          throw new DirectoryFailure(`StartTLS with ${url} failed: ${messageOf(error)}.`);
+        });
+      await attempt(`The bind to ${url} as ${dn || "anonymous"} failed`, () => client.bind(dn, password));
+    } catch (error) {
+      await close();
+      throw error;
+    }
+    return { search: (search) => attempt(`The search in ${search.base} failed`, () => searchWith(client, search)), close };
+  }
+}
+
+async function searchWith(client: Client, { base, scope, filter, attributes }: Search): Promise<readonly Entry[]> {
+  // The client would connect again without binding, and an anonymous search may succeed and find nothing.
+  if (!client.isBound) throw new Error("the connection was closed");
+  // With a `sizeLimit` of its own, the client would return a truncated result as if it were complete.
+  const { searchEntries } = await client.search(base, {
+    scope,
+    filter,
+    attributes: attributes.length === 0 ? ["1.1"] : [...attributes],
+    explicitBufferAttributes: ["objectGUID"],
+    paged: scope === "sub" && { pageSize: PAGE_ENTRIES },
+  });
+  return searchEntries.map(entryOf);
+}
+
+function entryOf({ dn, ...found }: FoundEntry): Entry {
+  const attributes = new Map<string, string[]>();
+  for (const [spelled, value] of Object.entries(found)) {
+    const [name, values] = [spelled.toLowerCase(), [value].flat()];
+    if (values.length > 0)
+      attributes.set(
+        name,
+        values.map((one) => (name === "objectguid" ? Buffer.from(one).toString("hex") : one.toString())),
+      );
+  }
+  return { dn, attributes };
+}
+
+async function attempt<Result>(what: string, run: () => Promise<Result>): Promise<Result> {
+  try {
+    return await run();
+  } catch (error) {
+    const code = error instanceof Error && "code" in error && typeof error.code === "number" ? error.code : undefined;
+    const why =
+      RESULTS[code ?? 0] ??
+      messageOf(error)
+        .replace(/[\s\p{Cc}]+/gu, " ")
+        .trim()
+        .replace(/\.$/, "");
+    throw new DirectoryFailure(`${what}: ${why}.`, code);
+  }
+}
