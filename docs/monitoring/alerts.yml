@@ -241,6 +241,13 @@ groups:
         annotations:
           summary: "The HTTPS certificate of {{ $labels.instance }} has expired, or is not valid yet"
           description: "Renew the files of --tls-cert and --tls-key. Run: qdfs doctor"
+      - alert: QdfsLdapFailing
+        expr: qdfs_ldap_check_failed > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot check the people of the LDAP directory"
+          description: "Sign-ins may fail, and people who have left keep their access. Run: qdfs doctor"
       - alert: QdfsWebhookBehind
         expr: qdfs_webhook_delay_seconds > 600
         for: 5m

@@ -99,6 +99,8 @@ export const ACCOUNTS_MAX = 1_000;
 export const USERS_MAX = 10_000;
 /** The people of an LDAP directory who have a key or a recent session. */
 export const LDAP_PEOPLE_MAX = 20_000;
+/** How often a gateway compares those people with the directory. Two periods fit into the 90 s within which access ends. */
+export const LDAP_CHECK_MS = 40_000;
 /** The size of all users, groups, named policies and service accounts together, after compression. */
 export const USERS_BYTES_MAX = 4 * MIB;
 /** Their size before compression, and the size of a file that `qdfs user import` reads. */

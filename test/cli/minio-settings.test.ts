@@ -11,7 +11,7 @@ import { parseRequest } from "../../src/frontends/s3-protocol/request.ts";
 
 test.each([
   "MINIO_KMS_KES_ENDPOINT",
-  "MINIO_IDENTITY_LDAP_SERVER_ADDR",
+  "MINIO_IDENTITY_LDAP_USERNAME_FORMAT",
   "MINIO_IDENTITY_OPENID_MISTYPED",
   "MINIO_NOTIFY_KAFKA_ENABLE",
   "MINIO_DISTRIBUTED_MODE_ENABLED",

@@ -443,6 +443,20 @@ tests:
               summary: "The HTTPS certificate of g has expired, or is not valid yet"
               description: "Renew the files of --tls-cert and --tls-key. Run: qdfs doctor"
 
+  - name: a directory that is down, and one that fails a single check
+    interval: 1m
+    input_series:
+      - { series: 'qdfs_ldap_check_failed{instance="g"}', values: "0 1x10" }
+      - { series: 'qdfs_ldap_check_failed{instance="well"}', values: "0 0 0 0 1 0x6" }
+    alert_rule_test:
+      - alertname: QdfsLdapFailing
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: g }
+            exp_annotations:
+              summary: "g cannot check the people of the LDAP directory"
+              description: "Sign-ins may fail, and people who have left keep their access. Run: qdfs doctor"
+
   - name: a bad provisioning file
     interval: 1m
     input_series:

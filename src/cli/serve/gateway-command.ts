@@ -14,6 +14,7 @@ import { webhookOption, webhooksOf } from "../flags/webhook-flag.ts";
 import type { Output } from "../output/output.ts";
 import { asFlags } from "../parsing/arguments.ts";
 import type { GroupOptions } from "./gateway-group.ts";
+import { ldapInFile } from "./ldap-settings.ts";
 import { providersInFile } from "./oidc-file.ts";
 import { REGION_DEFAULT } from "./s3-access.ts";
 import type { RuntimeFlags } from "./server-runtime.ts";
@@ -47,6 +48,10 @@ export abstract class GatewayCommand extends ServiceCommand {
     description:
       "FILE let people and programs sign in through the OpenID Connect providers in this file (see docs/guides/single-sign-on.md)",
   });
+  readonly ldap = Option.String("--ldap", {
+    description:
+      "FILE let people sign in with their name and password from the LDAP directory in this file (see docs/guides/ldap.md)",
+  });
   readonly publicMetrics = Option.Boolean("--public-metrics", false, {
     description: "let everybody read /minio/v2/metrics/cluster (default: it needs a bearer token, such as QDFS_METRICS_TOKEN)",
   });
@@ -75,6 +80,7 @@ export type GatewaySettings = Pick<
   | "trustedProxies"
   | "webhooks"
   | "providers"
+  | "ldap"
   | "metricsAccess"
   | "accessLog"
   | "noZeroCopy"
@@ -90,6 +96,7 @@ export function gatewaySettingsOf({
   trustedProxy = [],
   webhook,
   oidc,
+  ldap,
   publicMetrics,
   accessLog,
   accessLogSize,
@@ -108,6 +115,7 @@ export function gatewaySettingsOf({
     trustedProxies: trustedProxy.flatMap((text) => text.split(",")).map(parseProxies),
     webhooks: webhooksOf(webhook),
     providers: oidc === undefined ? [] : providersInFile(oidc),
+    ldap: ldap === undefined ? undefined : ldapInFile(ldap),
     accessLog: accessLogOf({ accessLog, accessLogSize }),
     noZeroCopy,
     metricsAccess: { isPublic: publicMetrics, token: metricsToken() },

@@ -14,7 +14,7 @@ import { gatewayCountMetrics } from "../../frontends/s3/request-meter.ts";
 import { type S3Options, type S3Server, serveS3 } from "../../frontends/s3/serve.ts";
 import { Child } from "../../host/supervisor/child.ts";
 import { PARENT_ENV, type ParentKind } from "../../host/supervisor/child-protocol.ts";
-import { ALLOCATOR_ENV, programArguments } from "../../host/supervisor/own-program.ts";
+import { ALLOCATOR_ENV, inheritedEnv, programArguments } from "../../host/supervisor/own-program.ts";
 import { RestartLoop, type RestartPolicy } from "../../host/supervisor/restart-loop.ts";
 import { runningExecutable } from "../../host/supervisor/running-executable.ts";
 import { DROPPED, GatewayLink, lastingKeyOf, type Message, type SharedOptions } from "./gateway-link.ts";
@@ -154,7 +154,7 @@ class GatewayGroup implements Siblings {
     let failure: QdfsError | undefined;
     const child = new Child([runningExecutable(), ...programArguments(), "s3", ...flags, "--json"], {
       endsWithInput: true,
-      env: { ...process.env, ...ALLOCATOR_ENV, [PARENT_ENV]: "gateway" satisfies ParentKind },
+      env: { ...inheritedEnv(), ...ALLOCATOR_ENV, [PARENT_ENV]: "gateway" satisfies ParentKind },
       stdout: (line) => link.receive(line),
       stderr: (line) => {
         const reported = parseFailureLine(line);

@@ -1,11 +1,11 @@
 /** Reads the OpenID Connect providers that MINIO_IDENTITY_OPENID_CONFIG_URL and the related variables define. */
 import { QdfsError } from "../../core/base/errors.ts";
 import { stripQuotes } from "../../core/base/text.ts";
-import { PROVIDER_SESSION_MS_MAX } from "../../core/limits.ts";
 import { commaList, minioRoleArnOf, type ProviderConfig } from "../../frontends/iam/oidc/config.ts";
 import type { Environment } from "../../host/local/small-file.ts";
-import { durationMsIn, isWebUrl, NAME_RULE, PROVIDER_NAME, URL_RULE } from "./oidc-file.ts";
+import { isWebUrl, NAME_RULE, PROVIDER_NAME, URL_RULE } from "./oidc-file.ts";
 import { isOff } from "./s3-access.ts";
+import { sessionMsMaxOf } from "./sign-in-settings.ts";
 
 const VARIABLE = /^MINIO_IDENTITY_OPENID_(.+)$/;
 /** REDIRECT_URI_DYNAMIC comes first, so that it is not taken for the REDIRECT_URI of a provider called DYNAMIC. */
@@ -80,15 +80,6 @@ function providerOf(suffix: string, values: Values, callback: string | undefined
     usesUserInfo: isOn("CLAIM_USERINFO", suffix, values),
     sessionMsMax,
   };
-}
-
-/** A move from MinIO must not lengthen sessions. Durations of Go may have several parts, as in 1h30m. */
-function sessionMsMaxOf(duration: string | undefined): number {
-  if (duration === undefined) return PROVIDER_SESSION_MS_MAX;
-  const parts = /^([\d.]+[hms])+$/.test(duration) ? duration.split(/(?<=[hms])/) : [];
-  const ms = parts.reduce((sum, part) => sum + durationMsIn(part), 0);
-  if (ms === 0) throw new QdfsError("BAD_USAGE", "MINIO_STS_DURATION must be a duration such as 12h");
-  return Math.min(ms, PROVIDER_SESSION_MS_MAX);
 }
 
 function isOn(setting: string, suffix: string, values: Values): boolean {

@@ -8,6 +8,7 @@ import { isVolumeEntry } from "../../core/base/volume-entries.ts";
 import { arnOf } from "../../core/bucket-settings/notification-rules.ts";
 import { isWildcard } from "../../core/cluster/map/hosts.ts";
 import { isBucketName } from "../../frontends/buckets/bucket-name.ts";
+import type { LdapConfig } from "../../frontends/iam/ldap/config.ts";
 import type { ProviderConfig } from "../../frontends/iam/oidc/config.ts";
 import type { WebhookOptions } from "../../frontends/s3/webhooks/webhook.ts";
 import { isMissing } from "../../host/local/local-failure.ts";
@@ -16,6 +17,7 @@ import { asDataDirFailure, isMachineDirectory, isServerDirectory } from "../../h
 import { parseBucket } from "../flags/bucket-flag.ts";
 import { PORT_MAX } from "../flags/options.ts";
 import { KMS_VARIABLES, type MinioKms, minioKmsOf } from "./minio-encryption.ts";
+import { minioLdapOf } from "./minio-ldap.ts";
 import { minioProvidersOf } from "./minio-openid.ts";
 import { parseMinioOptions } from "./minio-options.ts";
 import { parseParity, STORAGE_CLASS_VARIABLE } from "./minio-storage-class.ts";
@@ -29,10 +31,11 @@ const REFUSED: readonly (readonly [RegExp, string])[] = [
     "qdfs has no key service. MINIO_KMS_SECRET_KEY or --encrypt encrypts its data (see docs/operations/security.md#encryption-at-rest)",
   ],
   [/^MINIO_IDENTITY_OPENID_/, "OpenID Connect has no such setting (see docs/guides/single-sign-on.md)"],
+  [/^MINIO_IDENTITY_LDAP_/, "LDAP has no such setting (see docs/internals/ldap.md#minios-variables)"],
   [
     // MinIO has no settings named MINIO_IDENTITY_STS_*, and ignores them.
     /^MINIO_IDENTITY_(?!STS_)|^MINIO_POLICY_/,
-    "qdfs has its own users and OpenID Connect, but no other identity providers or plugins (see docs/guides/users.md)",
+    "qdfs has its own users, OpenID Connect and LDAP, but no other identity providers or plugins (see docs/guides/users.md)",
   ],
   [/^MINIO_NOTIFY_(?!WEBHOOK_)/, "qdfs notifies only webhooks (see docs/guides/buckets.md#notifications)"],
   [/^MINIO_WORM$/, "qdfs protects objects from changes with object lock, for each bucket (see docs/guides/buckets.md)"],
@@ -78,6 +81,7 @@ export interface MinioSettings {
   readonly buckets: readonly string[];
   readonly webhooks: readonly WebhookOptions[];
   readonly providers: readonly ProviderConfig[];
+  readonly ldap: LdapConfig | undefined;
   readonly kms: MinioKms | undefined;
   /** The number of disks whose loss a new store should survive, if that is more than the default. */
   readonly parity: number | undefined;
@@ -95,6 +99,7 @@ export function minioSettingsOf(all: Environment): MinioSettings {
   };
   read(...KMS_VARIABLES, "MINIO_CONFIG_ENV_FILE", "MINIO_SCHEME", "MINIO_SCHEME_FILE");
   const openId = minioProvidersOf(env, read);
+  const ldap = minioLdapOf(env, read);
   for (const name of unread) {
     const why = isOff(env[name]) ? undefined : REFUSED.find(([names]) => names.test(name))?.[1];
     if (why !== undefined) throw new QdfsError("BAD_USAGE", `${name} cannot be honoured: ${why}. Unset it to start without`);
@@ -137,6 +142,7 @@ export function minioSettingsOf(all: Environment): MinioSettings {
     buckets: buckets.map(asBucketFlag),
     webhooks: minioWebhooksOf(env, read),
     providers: openId.providers,
+    ldap,
     kms: minioKmsOf(env),
     parity,
   };

@@ -1,26 +1,19 @@
 /** Reads the OpenID Connect providers of `--oidc FILE`. Errors never show a value, because it may be a secret. */
 import { dirname, resolve } from "node:path";
 import * as v from "valibot";
-import { ignoreFailure, QdfsError } from "../../core/base/errors.ts";
-import { parseDuration } from "../../core/base/units.ts";
+import { QdfsError } from "../../core/base/errors.ts";
 import { PROVIDER_SESSION_MS_MAX, PROVIDERS_MAX } from "../../core/limits.ts";
 import { commaList, discoveryUrlOf, type ProviderConfig } from "../../frontends/iam/oidc/config.ts";
 import { readSecretFile } from "../../host/local/small-file.ts";
-import { isTable, readTomlFile, type Table } from "../config/toml-file.ts";
-import { nearestOf } from "../parsing/nearest.ts";
+import { isTable, readTomlFile } from "../config/toml-file.ts";
+import { MAX_SESSION, type Mistake, SWITCH, setting, settingsIn, TEXT, Text, type Values } from "./sign-in-settings.ts";
 
 export const PROVIDER_NAME: RegExp = /^\w[\w-]{0,31}$/;
 export const NAME_RULE = 'the name of a provider has at most 32 letters, digits, "-" and "_"';
 export const URL_RULE = "an http or https URL without a password";
-const SESSION_MS_MIN = 60_000;
 
-const Text = v.pipe(v.string(), v.nonEmpty());
-const setting = <Schema extends v.GenericSchema>(schema: Schema, takes: string) => ({ ...v.optional(schema), takes });
-const TEXT = setting(Text, "a string that is not empty");
 const WEB_URL = setting(v.pipe(Text, v.check(isWebUrl)), URL_RULE);
 const NAMES = setting(v.union([v.array(Text), v.pipe(Text, v.transform(commaList))]), "a list of strings");
-const SWITCH = setting(v.boolean(), "true or false, without quotes");
-const SessionMs = v.pipe(Text, v.transform(durationMsIn), v.minValue(SESSION_MS_MIN), v.maxValue(PROVIDER_SESSION_MS_MAX));
 const SETTINGS = {
   "config-url": WEB_URL,
   issuer: TEXT,
@@ -35,15 +28,12 @@ const SETTINGS = {
     'a list such as [{ claim = "groups", value = "staff", policy = "readonly" }]',
   ),
   "claim-userinfo": SWITCH,
-  "max-session": setting(SessionMs, 'a duration from "1m" to "7d"'),
+  "max-session": MAX_SESSION,
   console: SWITCH,
   "display-name": TEXT,
   scopes: NAMES,
   "redirect-uri": WEB_URL,
 };
-const Settings = v.strictObject(SETTINGS);
-
-type Mistake = (why: string, key?: string) => QdfsError;
 
 /** @throws QdfsError BAD_USAGE, LOCAL_FILE */
 export function providersInFile(file: string): readonly ProviderConfig[] {
@@ -52,7 +42,7 @@ export function providersInFile(file: string): readonly ProviderConfig[] {
     const mistake: Mistake = (why, key) => new QdfsError("BAD_USAGE", `${locationOf(key ? [name, key] : [name])}: ${why}`);
     if (!isTable(table)) throw mistake("each provider needs a table with its name, such as [sso], above its settings");
     if (!PROVIDER_NAME.test(name)) throw mistake(NAME_RULE);
-    return providerOf(name, settingsIn(table, mistake), dirname(file), mistake);
+    return providerOf(name, settingsIn(SETTINGS, table, "a provider", mistake), dirname(file), mistake);
   });
   if (providers.length === 0) throw new QdfsError("BAD_USAGE", `${file} defines no provider (see docs/guides/single-sign-on.md)`);
   return distinctProviders(providers);
@@ -71,26 +61,7 @@ export function isWebUrl(text: string): boolean {
   return url !== null && /^https?:\/\//.test(text) && url.username + url.password === "";
 }
 
-/** Returns 0 if the text is not a duration. */
-export function durationMsIn(text: string): number {
-  try {
-    return parseDuration(text);
-  } catch (error) {
-    return ignoreFailure(error) ?? 0;
-  }
-}
-
-function settingsIn(table: Table, mistake: Mistake): v.InferOutput<typeof Settings> {
-  const parsed = v.safeParse(Settings, table);
-  if (parsed.success) return parsed.output;
-  const key = String(parsed.issues[0].path?.[0].key);
-  const takes = new Map(Object.entries(SETTINGS)).get(key)?.takes;
-  if (takes !== undefined) throw mistake(`${key} takes ${takes}`, key);
-  const near = nearestOf(key.replaceAll("_", "-"), Object.keys(SETTINGS));
-  throw mistake(`a provider has no setting ${JSON.stringify(key)}${near === undefined ? "" : `. Did you mean ${near}?`}`, key);
-}
-
-function providerOf(name: string, given: v.InferOutput<typeof Settings>, directory: string, mistake: Mistake): ProviderConfig {
+function providerOf(name: string, given: Values<typeof SETTINGS>, directory: string, mistake: Mistake): ProviderConfig {
   const { issuer, "keys-file": keysFile, "client-id": clientId, "client-secret-file": secretFile } = given;
   const { "policy-claim": policyClaim, "role-policy": rolePolicies = [], grants = [] } = given;
   if (clientId === undefined) throw mistake(`[${name}] needs client-id, which is the audience of its tokens`);

@@ -2,6 +2,7 @@
 
 import { QdfsError } from "../../core/base/errors.ts";
 import { parseCount } from "../../core/base/units.ts";
+import type { LdapConfig } from "../../frontends/iam/ldap/config.ts";
 import type { ProviderConfig } from "../../frontends/iam/oidc/config.ts";
 import type { WebhookOptions } from "../../frontends/s3/webhooks/webhook.ts";
 import { parseBucket } from "../flags/bucket-flag.ts";
@@ -36,6 +37,7 @@ export interface FrontFlags extends GatewayFlags, RuntimeFlags {
   /** The webhooks from MinIO's variables. A --webhook of the same name takes precedence. */
   readonly minioWebhooks?: readonly WebhookOptions[];
   readonly minioProviders?: readonly ProviderConfig[];
+  readonly minioLdap?: LdapConfig | undefined;
   readonly kms?: UpS3Options["kms"];
   readonly authoritiesDir?: string;
 }
@@ -69,6 +71,10 @@ export function frontOf(flags: FrontFlags & Partial<Pick<MirrorFlags, "mirror">>
   const gateways = gatewayCountOf(flags.gateways, host !== undefined, flags.memory);
   const ofMinio = (flags.minioBuckets ?? []).map((text) => ({ ...parseBucket(text), isFromMinio: true }));
   const buckets = [...ofMinio, ...flags.bucket.map((text) => parseBucket(text))];
+  if (settings.ldap !== undefined && flags.minioLdap !== undefined)
+    throw new QdfsError("BAD_USAGE", "--ldap cannot be combined with MINIO_IDENTITY_LDAP_SERVER_ADDR: a store has one directory");
+  const ldap = settings.ldap ?? flags.minioLdap;
+  const providers = distinctProviders([...(flags.minioProviders ?? []), ...(settings.providers ?? [])]);
   const { env } = process;
   const hasFile = flags.provision !== undefined || Boolean(env.QDFS_PROVISION_TEXT?.trim());
   if (flags.noS3) {
@@ -88,7 +94,8 @@ export function frontOf(flags: FrontFlags & Partial<Pick<MirrorFlags, "mirror">>
       consoleUrl: flags.consoleUrl,
       publicUrl: flags.publicEndpoint,
       webhooks,
-      providers: distinctProviders([...(flags.minioProviders ?? []), ...(settings.providers ?? [])]),
+      providers,
+      ldap,
       kms: flags.kms,
       authoritiesDir: flags.authoritiesDir,
       host: host ?? HOST_DEFAULT,

@@ -117,6 +117,8 @@ export const FINDING_KINDS = {
   "token-unused": "valid tokens have not been used for a long time",
   "oidc-problem": "signing in through an OpenID Connect provider may fail",
   "oidc-differs": "the gateways have different OpenID Connect providers",
+  "ldap-problem": "a gateway cannot check the people of the LDAP directory",
+  "ldap-differs": "the gateways have different LDAP base DNs or filters",
   // Buckets, users and policies
   "public-write": "anybody can change a bucket without a key",
   "public-by-acl": "ACLs make a bucket or its objects public",

@@ -1,19 +1,48 @@
-/** Findings about the OpenID Connect providers of the gateways. */
+/** Findings about the OpenID Connect providers and the LDAP directory of the gateways. */
 import { oneLine } from "../base/text.ts";
 import type { GatewayPort } from "../wire/generated/messages.ts";
 import { type DoctorFinding, finding } from "./finding.ts";
 import { formatPort, runningGateways } from "./https.ts";
 import type { Observations } from "./observations.ts";
 
+/** A gateway reports its directory among its providers, none of which has a space in its name. */
+export const LDAP_REPORT_NAME = "LDAP directory";
+
 export function providerFindings({ gatewayPorts = [] }: Observations): readonly DoctorFinding[] {
-  const gateways = runningGateways(gatewayPorts);
-  return [...problems(gateways), ...differences(gateways)];
+  const gateways = (isLdap: boolean): readonly GatewayPort[] =>
+    runningGateways(gatewayPorts).map((port) => ({
+      ...port,
+      providers: (port.providers ?? []).filter(({ name }) => (name === LDAP_REPORT_NAME) === isLdap),
+    }));
+  const [ofProviders, ofDirectory] = [gateways(false), gateways(true)];
+  return [...problems(ofProviders), ...differences(ofProviders), ...ldapProblems(ofDirectory), ...ldapDifferences(ofDirectory)];
+}
+
+function reportedProblems(gateways: readonly GatewayPort[]): string[] {
+  return gateways.flatMap((port) =>
+    (port.providers ?? []).flatMap(({ problem }) => (problem === "" ? [] : oneLine(`${formatPort(port)}: ${problem}`))),
+  );
+}
+
+function ldapProblems(gateways: readonly GatewayPort[]): readonly DoctorFinding[] {
+  const examples = reportedProblems(gateways);
+  if (examples.length === 0) return [];
+  const what = "the LDAP directory cannot be checked, so sign-ins may fail, and people who have left keep their access";
+  const fix = ["# correct the directory or its configuration (docs/guides/ldap.md); gateways check again every minute"];
+  return [finding("ldap-problem", "warning", what, { examples, fix })];
+}
+
+/** A gateway without a directory changes nothing about people, so it does not count. */
+function ldapDifferences(gateways: readonly GatewayPort[]): readonly DoctorFinding[] {
+  const reports = gateways.flatMap((port) => (port.providers ?? []).map(({ fingerprint }) => ({ port, fingerprint })));
+  if (new Set(reports.map(({ fingerprint }) => fingerprint)).size <= 1) return [];
+  const what = "the gateways have different LDAP base DNs or filters, so each may undo what the others find";
+  const examples = reports.map(({ port, fingerprint }) => oneLine(`${formatPort(port)} has the configuration ${fingerprint}`));
+  return [finding("ldap-differs", "warning", what, { examples, fix: ["# restart the gateways with the same LDAP settings"] })];
 }
 
 function problems(gateways: readonly GatewayPort[]): readonly DoctorFinding[] {
-  const examples = gateways.flatMap((port) =>
-    (port.providers ?? []).flatMap(({ problem }) => (problem === "" ? [] : oneLine(`${formatPort(port)}: ${problem}`))),
-  );
+  const examples = reportedProblems(gateways);
   if (examples.length === 0) return [];
   const fix = ["# correct the provider or its configuration (docs/guides/single-sign-on.md); gateways check again every minute"];
   return [finding("oidc-problem", "warning", "signing in through an OpenID Connect provider may fail", { examples, fix })];

@@ -1,6 +1,7 @@
 /** Finds out who has signed a request: an S3 key, a user, a service account, or a session of one of these or of a provider. */
 
 import { freshRun } from "../../core/base/concurrency/fresh-run.ts";
+import { QdfsError } from "../../core/base/errors.ts";
 import { signingTimeMs } from "../../core/cluster/time/running-time.ts";
 import { RETRY_BASE_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
@@ -19,6 +20,7 @@ import { SingleSignOn, type UserSource } from "./oidc/single-sign-on.ts";
 import type { Owners } from "./owners.ts";
 import { type Identity, Sessions, type Signer } from "./sessions.ts";
 import type { UserDirectory } from "./user-directory.ts";
+import { LDAP } from "./users/ldap-people.ts";
 import { storedSignIns } from "./users/recent-sign-ins.ts";
 import { UserRegister } from "./users/register.ts";
 
@@ -71,6 +73,8 @@ export class Callers {
       secret: () => (typeof keys.usersAccount?.secret === "string" ? keys.usersAccount.secret : ""),
       noteSignIn: (signIn, claims) => this.#users?.signIns.note(signIn, claims),
     };
+    if (ldap !== undefined && providers.some(({ name }) => name === LDAP))
+      throw new QdfsError("BAD_USAGE", `beside an LDAP directory, no OpenID Connect provider can be called ${LDAP}`);
     this.sso = new SingleSignOn(providers, source, runtime);
     this.ldap = ldap && new LdapSignOn(ldap, source, runtime, ldapServer);
   }

@@ -38,6 +38,7 @@ import { Buckets } from "../buckets/buckets.ts";
 import { type AccessKeys, keysOfAccounts, type PendingKey } from "../iam/access-keys.ts";
 import type { AccessKey } from "../iam/keys/open-keys.ts";
 import type { LdapConfig } from "../iam/ldap/config.ts";
+import { DirectoryWatch } from "../iam/ldap/watch.ts";
 import type { ProviderConfig } from "../iam/oidc/config.ts";
 import { AdminApi } from "./admin/admin-api.ts";
 import { BackupMetrics } from "./backup-metrics.ts";
@@ -51,6 +52,7 @@ import { openKeys } from "./gateway/open-keys.ts";
 import type { News, Siblings } from "./gateway/siblings.ts";
 import { Health } from "./health.ts";
 import { knownPlaces } from "./known-places.ts";
+import { ldapMetrics } from "./ldap-metrics.ts";
 import { listenOn } from "./listen-on.ts";
 import { RequestLog, requestLogMetrics } from "./log/request-log.ts";
 import { ownMachineMetrics } from "./machine-metrics.ts";
@@ -276,6 +278,7 @@ class S3Listener {
   );
   readonly #responses = new OpenResponses();
   #reporter: PortReporter | undefined;
+  #directory: DirectoryWatch | undefined;
   readonly #mirrors: MirrorMetrics;
   readonly #backups: BackupMetrics;
   readonly #provision: ProvisionMetrics;
@@ -341,7 +344,10 @@ class S3Listener {
       this.#startNotifiers();
       this.#watchCertificate();
       const { client, gateway } = this.#parts;
-      this.#reporter = new PortReporter(client, runtime, portsOf({ ...this.#options, port }), gateway.callers.sso);
+      const { sso, ldap } = gateway.callers;
+      this.#directory = ldap && new DirectoryWatch(ldap, () => this.#reporter?.report(this.#validity));
+      this.#directory?.start();
+      this.#reporter = new PortReporter(client, runtime, portsOf({ ...this.#options, port }), sso, this.#directory);
       this.#reporter.report(this.#validity);
     }
     this.#stopRefreshingKeys = this.#parts.keys.keepFresh(runtime.timers);
@@ -355,6 +361,7 @@ class S3Listener {
     gateway.drain();
     this.#loop?.stop();
     this.#guard?.stop();
+    this.#directory?.stop();
     this.#reporter?.stop();
     this.#stopRefreshingKeys?.();
     this.#stopWatchingCertificate?.();
@@ -431,7 +438,15 @@ class S3Listener {
     const { client, cache, requestLog } = this.#parts;
     const ofRequests = this.#meter.metrics() + this.#bucketTraffic() + requestMemory().metrics() + requestLogMetrics(requestLog);
     const ofWebhooks = webhookMetrics(this.#notifiers, client.timeMs());
-    return ofRequests + (cache?.metrics() ?? "") + ofWebhooks + (this.#loop?.metrics() ?? "") + processMetrics(runtime.tracer);
+    const ofDirectory = this.#directory === undefined ? "" : ldapMetrics(this.#directory);
+    return (
+      ofRequests +
+      (cache?.metrics() ?? "") +
+      ofWebhooks +
+      ofDirectory +
+      (this.#loop?.metrics() ?? "") +
+      processMetrics(runtime.tracer)
+    );
   }
 
   /** A further gateway hands its counts to the first one, which gets them before it gets that gateway's metrics. */

@@ -2,7 +2,7 @@
 
 import { Exit } from "../../core/base/errors.ts";
 import { Child } from "../supervisor/child.ts";
-import { programArguments } from "../supervisor/own-program.ts";
+import { inheritedEnv, programArguments } from "../supervisor/own-program.ts";
 import { runningExecutable } from "../supervisor/running-executable.ts";
 import { STALL_MS, STALLED } from "./stall.ts";
 
@@ -28,7 +28,7 @@ export async function runBackupProcess(options: BackupProcess): Promise<string |
   let failure: string | undefined;
   const child = new Child([...program, "backup", ...flags], {
     // The token is not an argument, because other users of the machine can see those.
-    env: { ...process.env, QDFS_SUPERNODE: address, QDFS_SUPERNODE_FILE: "", QDFS_BACKUP_HEARTBEAT: "1" },
+    env: { ...inheritedEnv(), QDFS_SUPERNODE: address, QDFS_SUPERNODE_FILE: "", QDFS_BACKUP_HEARTBEAT: "1" },
     stdout: (line) => (line === "" ? watchdog.refresh() : say(line)),
     stderr: (line) => {
       failure = /^qdfs: [A-Z_]+: (.*)/.exec(line)?.[1] ?? failure;

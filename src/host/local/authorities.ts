@@ -33,7 +33,7 @@ export function trustAuthoritiesIn(directory: string): readonly string[] {
 }
 
 /** Kubernetes mounts a secret as links beside hidden directories, so links are followed and directories are skipped. */
-function certificatesIn(file: string): readonly string[] {
+export function certificatesIn(file: string): readonly string[] {
   const found = statSync(file);
   if (!found.isFile()) return [];
   if (found.size > FILE_BYTES_MAX) throw new Error("it is larger than 4 MiB");

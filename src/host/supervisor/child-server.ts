@@ -10,7 +10,7 @@ import { DRAIN_MS } from "../../core/limits.ts";
 import { BlockedThreads } from "./blocked-threads.ts";
 import { Child } from "./child.ts";
 import { PARENT_ENV, type ParentKind, type ReadyLine } from "./child-protocol.ts";
-import { engineEnv, programArguments, threadPoolEnv } from "./own-program.ts";
+import { engineEnv, inheritedEnv, programArguments, threadPoolEnv } from "./own-program.ts";
 import { settlesWithin } from "./time-limit.ts";
 
 /** A server that takes longer than this to stop is killed, since it may hang on a dead disk. */
@@ -83,7 +83,7 @@ export class ChildServer {
     const child = new Child([...command, ...self], {
       endsWithInput: true,
       env: {
-        ...process.env,
+        ...inheritedEnv(),
         ...engineEnv(),
         ...threadPoolEnv(),
         ...this.#options.env,

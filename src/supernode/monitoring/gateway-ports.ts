@@ -16,6 +16,8 @@ const REMEMBERED_MS = 65 * 60_000;
 const PORTS_MAX = 200;
 /** A gateway has the S3 port, and perhaps that of a web console. */
 const PORTS_PER_GATEWAY_MAX = 2;
+/** The providers and the LDAP directory. */
+const REPORTS_MAX = PROVIDERS_MAX + 1;
 const HOST_CHARS_MAX = 255;
 const URL_CHARS_MAX = 300;
 const NAME_CHARS_MAX = 32;
@@ -35,7 +37,7 @@ export class GatewayPorts {
     for (const given of ports.slice(0, PORTS_PER_GATEWAY_MAX)) {
       const isRemote = isWildcard(given.host) && !isLocalOnly(hostOf(from));
       const port = { ...given, host: (isRemote ? withoutMapping(hostOf(from)) : given.host).slice(0, HOST_CHARS_MAX) };
-      if (given.providers !== undefined) port.providers = given.providers.slice(0, PROVIDERS_MAX).map(bounded);
+      if (given.providers !== undefined) port.providers = given.providers.slice(0, REPORTS_MAX).map(bounded);
       if (given.publicUrl) port.publicUrl = given.publicUrl.slice(0, URL_CHARS_MAX);
       if (given.region) port.region = given.region.slice(0, URL_CHARS_MAX);
       const key = `${port.host} ${port.port} ${port.console}`;

@@ -188,6 +188,7 @@ export class MinioServerCommand extends UpCommand {
       consoleUrl: minio.consoleUrl,
       minioWebhooks: withFormat(minio.webhooks, this.webhookFormat),
       minioProviders: minio.providers,
+      minioLdap: minio.ldap,
       kms: minio.kms && { keyName: minio.kms.keyName, isAutomatic: minio.kms.isRequired },
       authoritiesDir,
     };

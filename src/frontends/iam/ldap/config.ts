@@ -22,3 +22,13 @@ export interface LdapConfig {
   /** MinIO's variables define the directory, so its people follow the rules for users from MinIO. */
   readonly isFromMinio: boolean;
 }
+
+export const ADDRESS_RULE = "HOST or HOST:PORT, without ldap:// or ldaps://";
+export const BASES_RULE = 'a list of DNs, such as ["ou=people,dc=example,dc=org"]';
+
+/** Undefined: the text is not an address. */
+export function parseServerAddress(text: string): { readonly host: string; readonly port: number | undefined } | undefined {
+  const [, bracketed, plain, digits] = /^(?:\[([\da-f:.]+)\]|([\w.-]+))(?::(\d{1,5}))?$/i.exec(text) ?? [];
+  const [host, port] = [bracketed ?? plain, digits === undefined ? undefined : Number(digits)];
+  return host === undefined || port === 0 || (port ?? 0) > 65_535 ? undefined : { host, port };
+}

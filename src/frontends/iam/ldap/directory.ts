@@ -34,7 +34,18 @@ export class Directory {
 
   /** Connects, binds, and reads the base DNs. */
   probe(): Promise<void> {
-    return this.searching((searches) => searches.requireBases());
+    return this.searching(async (searches) => {
+      await searches.requireBases("user");
+      await searches.requireBases("group");
+    });
+  }
+
+  /** The DNs of the groups of the person with this DN. There are none if the user filter does not find that entry. */
+  groupsOf(dn: string): Promise<readonly string[]> {
+    return this.searching(async (searches) => {
+      const account = await searches.accountAt(dn);
+      return account === undefined ? [] : await searches.groupsOf(account);
+    });
   }
 
   /** Undefined: the user filter finds nobody with this login name. */
@@ -42,7 +53,9 @@ export class Directory {
     if (!isPossibleName(name)) return undefined;
     return await this.searching(async (searches) => {
       const account = await searches.accountNamed(name);
-      return account && foundPerson(account, await searches.groupsOf(account));
+      if (account === undefined) return undefined;
+      await searches.requireBases("group");
+      return foundPerson(account, await searches.groupsOf(account));
     });
   }
 

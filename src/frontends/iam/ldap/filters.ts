@@ -37,3 +37,27 @@ export function nameTermsIn(filter: string): readonly NameTerm[] {
     suffix,
   }));
 }
+
+export const USER_FILTER_RULE = "a search filter that compares an attribute with %s, such as (uid=%s), and has no %d";
+export const GROUP_FILTER_RULE = "a search filter with %d or %s, such as (member=%d)";
+
+export function withParentheses(text: string): string {
+  return text.trim().startsWith("(") ? text.trim() : `(${text.trim()})`;
+}
+
+export function isUserFilter(text: string): boolean {
+  return isFilter(text) && nameTermsIn(text).length > 0 && !text.includes("%d");
+}
+
+/** A filter without a placeholder would give everybody the same groups. */
+export function isGroupFilter(text: string): boolean {
+  return isFilter(text) && /%[sd]/.test(text);
+}
+
+/** Replaces each comparison by an empty pair of parentheses, and then each combination of such pairs, until one is left. */
+function isFilter(text: string): boolean {
+  if (text.includes("()")) return false;
+  let rest = text.replace(/\([\w.;:-]+[~<>]?=(?:[^()\\]|\\[\da-f]{2})*\)/gi, "()");
+  for (let before = ""; rest !== before;) [before, rest] = [rest, rest.replace(/\([&|](?:\(\))+\)|\(!\(\)\)/g, "()")];
+  return rest === "()";
+}

@@ -1,6 +1,6 @@
 /** The searches of the lookup account, over one connection. Each throws a DirectoryFailure unless its result is complete. */
 import { folded, isWithin, normalDn } from "../policy/dn.ts";
-import { type FoundPerson, isEntryOf } from "../users/ldap-people.ts";
+import type { FoundPerson } from "../users/ldap-people.ts";
 import type { Person } from "../users/model.ts";
 import type { LdapConfig } from "./config.ts";
 import { DirectoryFailure, type LdapConnection, NO_SUCH_OBJECT } from "./connection.ts";
@@ -38,18 +38,18 @@ export class Searches {
     const [account, other] = await this.accountsNamed([typed]);
     if (account === undefined) return undefined;
     if (other !== undefined) return { ...account, suspension: "ambiguous" };
-    return account.names.length === 1 && folded(account.loginName) === folded(typed) ? account : await this.#ifUnique(account);
+    return account.names.length === 1 && folded(account.loginName) === folded(typed) ? account : await this.ifUnique(account);
   }
 
-  /** The entry of a stored person, whatever its name and place are now. Undefined: the user filter no longer finds it. */
-  async accountOf(person: Person): Promise<Account | undefined> {
-    const { entryId, dn } = person;
-    const found =
-      entryId === undefined
-        ? [await this.accountAt(dn)]
-        : await this.#accounts(`(&${filterForId(entryId)}${forAnyName(this.#config.userFilter)})`);
-    const account = found.find((one) => one !== undefined && isEntryOf(person, one));
-    return account && (await this.#ifUnique(account));
+  /** The entries of stored people that the user filter still finds, whatever their names are now. */
+  async accountsOf(people: readonly Person[]): Promise<readonly Account[]> {
+    const ids = people.flatMap(({ entryId }) => (entryId === undefined ? [] : filterForId(entryId)));
+    const found = ids.length === 0 ? [] : [...(await this.#accounts(`(&${anyOf(ids)}${forAnyName(this.#config.userFilter)})`))];
+    for (const { entryId, dn } of people) {
+      const account = entryId === undefined ? await this.accountAt(dn) : undefined;
+      if (account !== undefined) found.push(account);
+    }
+    return found;
   }
 
   /** Undefined: the DN is not that of a person below the base DNs. */
@@ -62,7 +62,7 @@ export class Searches {
   /** The sorted DNs of the person's groups. A group counts if it lists any of the person's names. */
   async groupsOf({ names, sentDn }: Account): Promise<readonly string[]> {
     const { groupBases, groupFilter } = this.#config;
-    if (groupFilter === undefined) return [];
+    if (groupFilter === undefined || names.length === 0) return [];
     const groups = await this.#below(groupBases, anyOf(names.map((name) => filled(groupFilter, name, sentDn))), []);
     return groups.map(({ dn }) => normalDn(dn) ?? dn).sort();
   }
@@ -77,15 +77,20 @@ export class Searches {
     return found.flatMap((entry) => (entry === undefined ? [] : (normalDn(entry.dn) ?? entry.dn)));
   }
 
-  /** Fails unless every base DN can be read. */
-  async requireBases(bases: readonly string[] = [...this.#config.userBases, ...this.#config.groupBases]): Promise<void> {
+  /** Fails unless every base DN of this kind can be read. */
+  requireBases(kind: "user" | "group"): Promise<void> {
+    return this.#requireReadable(kind === "user" ? this.#config.userBases : this.#config.groupBases);
+  }
+
+  async #requireReadable(bases: readonly string[]): Promise<void> {
     for (const base of bases) {
       const found = await this.#connection.search({ base, scope: "base", filter: "(objectClass=*)", attributes: [] });
       if (found.length === 0) throw new DirectoryFailure(`The lookup account cannot read the base DN ${base}.`, NO_SUCH_OBJECT);
     }
   }
 
-  async #ifUnique(account: Account): Promise<Account> {
+  /** Marks the account as ambiguous if any of its names also fits another entry. */
+  async ifUnique(account: Account): Promise<Account> {
     if (account.names.length === 0) {
       const attributes = this.#terms.map(({ attribute }) => attribute).join(" or ");
       throw new DirectoryFailure(`The lookup account cannot read the attribute ${attributes} of ${account.dn}.`, NO_SUCH_OBJECT);
@@ -136,7 +141,7 @@ export class Searches {
     } catch (error) {
       if (!(error instanceof DirectoryFailure) || error.resultCode !== NO_SUCH_OBJECT) throw error;
       // The directory gives the same answer if the lookup account has lost its rights.
-      await this.requireBases(above);
+      await this.#requireReadable(above);
       return undefined;
     }
   }

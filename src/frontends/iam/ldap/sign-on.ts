@@ -46,7 +46,7 @@ export class LdapSignOn {
   readonly directory: Directory;
   readonly source: SessionSource;
   readonly writer: PeopleWriter;
-  readonly #runtime: Runtime;
+  readonly runtime: Runtime;
   readonly #sessions: SignedSessions<PersonSignIn>;
   readonly #limit: SignInLimit;
   /** Counts by entry, because a person may have several names. */
@@ -59,7 +59,7 @@ export class LdapSignOn {
     this.directory = new Directory(config, runtime.clock, server);
     this.source = source;
     this.writer = new PeopleWriter(source);
-    this.#runtime = runtime;
+    this.runtime = runtime;
     this.#limit = new SignInLimit(runtime.clock);
     this.#entryLimit = new SignInLimit(runtime.clock);
     this.#sessions = new SignedSessions<PersonSignIn>(
@@ -82,7 +82,7 @@ export class LdapSignOn {
     const found = await this.#authenticate(name, password, arrival.address);
     if (mappingsFor(before.users, found).length === 0)
       throw new S3Error("AccessDenied", `No policy is attached to ${found.loginName} or to any of their groups.`);
-    const atMs = Math.floor(signingTimeMs(this.#runtime.clock));
+    const atMs = Math.floor(signingTimeMs(this.runtime.clock));
     const caller = before.ofPerson(unstoredPerson(found, this.config.isFromMinio));
     const context = caller && { ...arrival, signer: { caller, secret: "" }, nowMs: atMs };
     const denial = context && denialOfSignIn(context, caller.policies, "AssumeRoleWithLDAPIdentity");
@@ -95,7 +95,7 @@ export class LdapSignOn {
       displayName: person.loginName,
       personId: person.id,
       epoch: person.sessionEpoch,
-      id: this.#runtime.random.hex(16),
+      id: this.runtime.random.hex(16),
       atMs,
       untilMs: endOf(this.config, { atMs, untilMs: askedMs }),
       policy,
@@ -112,7 +112,7 @@ export class LdapSignOn {
         "NoSuchUser",
         `${JSON.stringify(name)} cannot get a key, because ${SUSPENSION_REASONS[found.suspension]}`,
       );
-    return await this.#store(found, users, signingTimeMs(this.#runtime.clock) + DAY_MS);
+    return await this.#store(found, users, signingTimeMs(this.runtime.clock) + DAY_MS);
   }
 
   /** As `Directory.resolve`, but a DN that has policies need not exist any longer. */
@@ -187,7 +187,7 @@ export class LdapSignOn {
     if (account === undefined || takeBack === undefined || account.suspension !== undefined) {
       // This bind makes the refusal take about as long as that of a wrong password. An unknown name may be a password that was
       // typed into the wrong field, so it is not logged.
-      await this.directory.accepts(`cn=${this.#runtime.random.hex(16)},${this.config.userBases[0]}`, "none");
+      await this.directory.accepts(`cn=${this.runtime.random.hex(16)},${this.config.userBases[0]}`, "none");
       if (account === undefined) return { why: "the user filter finds no entry with that name" };
       return {
         dn: account.dn,
@@ -197,6 +197,8 @@ export class LdapSignOn {
     if (!(await this.directory.accepts(account.sentDn, password)))
       return { dn: account.dn, why: "the directory refused the password" };
     takeBack();
+    // Groups that the lookup account cannot read may have a Deny.
+    await searches.requireBases("group");
     return foundPerson(account, await searches.groupsOf(account));
   }
 
@@ -211,8 +213,8 @@ export class LdapSignOn {
   }
 
   #log(refusal: Refusal, client: string): void {
-    const more = this.#lines.next(this.#runtime.clock.monotonicMs());
-    if (more !== undefined) this.#runtime.log.warn("an LDAP sign-in failed", { ...refusal, client, ...more });
+    const more = this.#lines.next(this.runtime.clock.monotonicMs());
+    if (more !== undefined) this.runtime.log.warn("an LDAP sign-in failed", { ...refusal, client, ...more });
   }
 
   /**

@@ -1,10 +1,14 @@
 /** The distinguished names (DNs) of an LDAP directory, as in RFC 4514. One DN has many spellings. Pure. */
+import { BoundedCache } from "../../../core/base/memory/bounded-cache.ts";
 
 /** The components of a DN, each with its pairs of type and value. Types are in lower case, and values are not escaped. */
 type Parsed = readonly (readonly (readonly [type: string, value: string])[])[];
 
 const DN_LENGTH_MAX = 2_048;
 const PAIR = /^ *([a-z][a-z\d-]*|\d+(?:\.\d+)+) *= *((?:\\.|[^\\,+])*)([,+]|$)/is;
+
+/** Each change of the users makes a gateway compare the same DNs again. */
+const keys = new BoundedCache<string, { readonly key: string }>(50_000);
 
 function parsed(text: string): Parsed | undefined {
   if (text.length > DN_LENGTH_MAX || !text.isWellFormed()) return undefined;
@@ -66,7 +70,11 @@ function keyParts(text: string): string[] {
 
 /** All spellings of a DN have the same key. */
 export function dnKey(text: string): string {
-  return keyParts(text).join(",");
+  const known = keys.get(text);
+  if (known !== undefined) return known.key;
+  const key = keyParts(text).join(",");
+  if (text.length <= DN_LENGTH_MAX) keys.set(text, { key });
+  return key;
 }
 
 /** Whether `dn` is `base`, or lies below it. */

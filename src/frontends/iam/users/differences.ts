@@ -29,7 +29,17 @@ export function describeDifferences({ before, after }: { readonly before: Users;
       return `${old === undefined ? "added" : "changed"} ${noun} ${name}${details && ` (${details})`}`;
     }),
   );
+  all.push(...mappingDifferences(before, after));
   return all.slice(0, NAMED_MAX).join("; ") + (all.length > NAMED_MAX ? `; ${all.length - NAMED_MAX} more` : "");
+}
+
+function mappingDifferences(before: Users, after: Users): string[] {
+  const [old, current] = [before.ldap?.mappings, after.ldap?.mappings];
+  if (old === current) return [];
+  return [...new Map([...(old ?? []), ...(current ?? [])])].flatMap(([key, { kind, dn }]) => {
+    const details = listDifferences("policy", old?.get(key)?.policies, current?.get(key)?.policies);
+    return details.length === 0 ? [] : `changed LDAP ${kind} ${dn} (${details.join(", ")})`;
+  });
 }
 
 function detailsOf(old: Entry | undefined, { user, isEnabled = true, secretKey, policies, members }: Entry): string[] {

@@ -82,6 +82,8 @@ export class PeopleEditor {
   readonly #before: Users;
   readonly #context: ChangeContext;
   readonly #people: Map<string, Person>;
+  /** The IDs of records that turned out to describe the entry of another record, each with the ID of that one. */
+  readonly #merged = new Map<string, string>();
   #isChanged = false;
 
   constructor(before: Users, context: ChangeContext) {
@@ -115,6 +117,15 @@ export class PeopleEditor {
     if (isUpToDate(person, found)) return person;
     const { loginName, dn, entryId, groups } = found;
     this.#people.delete(person.name);
+    // A move or a restore can bring a second record, without an ID, for an entry that is stored already.
+    const twin =
+      entryId === undefined || person.entryId === entryId
+        ? undefined
+        : this.#people.values().find((one) => one.entryId === entryId);
+    if (twin !== undefined) {
+      this.#merged.set(person.id, twin.id);
+      return this.#set(twin);
+    }
     const name = personName(loginName);
     return this.#takeName({
       ...person,
@@ -156,7 +167,10 @@ export class PeopleEditor {
     if (!this.#isChanged) return before;
     const names = new Map(this.#people.values().map(({ id, name }) => [id, name]));
     const moved = <Owned extends { readonly user: string }>(owned: Owned): Owned => {
-      const user = names.get(before.ldap?.people.get(owned.user)?.id ?? "") ?? owned.user;
+      const id = before.ldap?.people.get(owned.user)?.id ?? "";
+      const userId = this.#merged.get(id) ?? id;
+      const user = names.get(userId) ?? owned.user;
+      if ("userId" in owned && owned.userId === id && userId !== id) return { ...owned, user, userId };
       return user === owned.user ? owned : { ...owned, user };
     };
     return {

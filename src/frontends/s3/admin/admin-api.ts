@@ -161,8 +161,8 @@ export class AdminApi implements AdminEndpoint {
     // The caller may have lost its rights while the request waited, so they are checked against the users that are changed.
     const checkAgain = (users: Users, nowMs: number): void => {
       if (caller.kind !== "user") return;
-      const current = new UserDirectory(users).get(caller.name, nowMs);
-      if (current?.sessionBinding !== caller.sessionBinding) throw notManager();
+      const current = new UserDirectory(users).again(caller, nowMs);
+      if (current?.name !== caller.name) throw notManager();
       const role = roleOf({ ...context, nowMs, signer: { ...context.signer, caller: current } }, route);
       if (role === undefined || (known.isManager && role !== "manager")) throw notManager();
     };
@@ -171,7 +171,8 @@ export class AdminApi implements AdminEndpoint {
         checkAgain(before, changeContext.nowMs);
         const after = wanted(before, changeContext);
         if (caller.kind !== "user" || !known.isManager) return after;
-        const next = new UserDirectory(after).get(caller.name, changeContext.nowMs);
+        const [directory, { nowMs }] = [new UserDirectory(after), changeContext];
+        const next = caller.person === undefined ? directory.get(caller.name, nowMs) : directory.again(caller, nowMs);
         if (next !== undefined && isManager({ ...context, signer: { ...context.signer, caller: next } })) return after;
         throw new AdminError("XMinioIAMActionNotAllowed", LOCKS_OUT);
       };
@@ -186,6 +187,8 @@ export class AdminApi implements AdminEndpoint {
     return {
       ...known,
       self,
+      person: caller.kind === "user" ? caller.person : undefined,
+      ldap: callers.ldap,
       nowMs: context.nowMs,
       webhooks: this.#parts.webhooks,
       random: runtime.random,
@@ -202,7 +205,7 @@ export class AdminApi implements AdminEndpoint {
   }
 }
 
-/** Undefined: the caller may not use the route. Service accounts and sessions may use none. */
+/** Undefined: the caller may not use the route. Service accounts and sessions may use none, except for the sign-in of a person. */
 function roleOf(context: SignedContext, { openTo }: Route): "manager" | "user" | undefined {
   if (isManager(context)) return "manager";
   if (openTo === "owners of service accounts") return mayManageOwnServiceAccounts(context) ? "user" : undefined;

@@ -1,9 +1,10 @@
 /** The input of the admin API's handlers, and the functions with which they read it. */
 import * as v from "valibot";
 import type { Random } from "../../../core/ports.ts";
+import type { LdapSignOn } from "../../iam/ldap/sign-on.ts";
 import type { ClusterAccess } from "../../iam/owners.ts";
 import type { Change } from "../../iam/users/changes.ts";
-import type { Users } from "../../iam/users/model.ts";
+import type { Person, Users } from "../../iam/users/model.ts";
 import type { S3Request } from "../../s3-protocol/request.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
 import { AdminError, invalidArgument } from "./admin-error.ts";
@@ -16,6 +17,9 @@ export interface AdminCall {
   readonly accessKey: string;
   /** The user who calls. For an S3 key it is ROOT_USER, which owns the service accounts of such keys. */
   readonly self: string;
+  /** Set if the caller is from the LDAP directory. */
+  readonly person?: Person | undefined;
+  readonly ldap?: LdapSignOn | undefined;
   readonly isManager: boolean;
   readonly nowMs: number;
   readonly random: Random;
@@ -63,6 +67,12 @@ export function bodyOf<Schema extends v.GenericSchema>({ text }: AdminCall, sche
   const field = v.getDotPath(result.issues[0]);
   const message = field === null ? "The body must be a JSON object." : `The field ${field} is missing, unknown or not valid.`;
   throw new AdminError("XMinioAdminConfigBadJSON", message);
+}
+
+export function ldapOf({ ldap }: AdminCall): LdapSignOn {
+  if (ldap === undefined)
+    throw new AdminError("XMinioLDAPNotEnabled", "This gateway has no LDAP directory. See its flag --ldap.");
+  return ldap;
 }
 
 export function isEnabledIn(status: string): boolean {

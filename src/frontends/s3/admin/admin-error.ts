@@ -1,6 +1,7 @@
 /** The errors of MinIO's admin API. Clients act on their codes, and expect them in JSON. */
 
 import { ExpectedError } from "../../../core/base/errors.ts";
+import { DirectoryFailure } from "../../iam/ldap/connection.ts";
 import { type Refusal, UsersError } from "../../iam/users/users-error.ts";
 import { asS3Error } from "../../s3-protocol/s3-error.ts";
 import type { S3Response } from "../gateway/call.ts";
@@ -9,6 +10,8 @@ const STATUS = {
   AccessDenied: 403,
   /** MinIO has no such code. The status is not 503, which `mc` would retry for minutes without showing the reason. */
   ClusterUnreachable: 424,
+  /** The same for the LDAP directory. */
+  DirectoryUnreachable: 424,
   XMinioAdminConfigBadJSON: 400,
   XMinioAdminGroupNotEmpty: 400,
   XMinioAdminInvalidAccessKey: 400,
@@ -24,6 +27,7 @@ const STATUS = {
   XMinioIAMServiceAccountNotAllowed: 400,
   /** MinIO has this code for an unknown service account, and with the status 403 for a user with the name of the root key. */
   XMinioInvalidIAMCredentials: 404,
+  XMinioLDAPNotEnabled: 400,
   XMinioMalformedIAMPolicy: 400,
 } as const;
 
@@ -77,6 +81,7 @@ export function invalidArgument(message: string): AdminError {
 
 /** Undefined: the admin API reports this failure with the code that it has in S3. */
 export function asAdminError(thrown: unknown): AdminError | undefined {
+  if (thrown instanceof DirectoryFailure) return new AdminError("DirectoryUnreachable", thrown.message);
   if (!(thrown instanceof UsersError)) return thrown instanceof AdminError ? thrown : undefined;
   return new AdminError(CODES[thrown.refusal], RECOGNIZED_TEXTS[thrown.refusal] ?? thrown.message);
 }

@@ -12,6 +12,7 @@ import {
   requireUser,
   setPolicies,
 } from "../../iam/users/changes.ts";
+import { setLdapPolicies } from "../../iam/users/ldap-mappings.ts";
 import type { Group, User, Users } from "../../iam/users/model.ts";
 import { allPolicies, policyNamed } from "../../iam/users/named-policies.ts";
 import { type AdminCall, bodyOf, parameter, parameters, type Routes, timeOf } from "./admin-call.ts";
@@ -62,27 +63,43 @@ async function listPolicies(call: AdminCall): Promise<object> {
   return Object.fromEntries(allPolicies(await call.users()).map(({ name, text }) => [name, documentOf(text)]));
 }
 
-/** An empty `policyName` detaches all policies. */
+/** An empty `policyName` detaches all policies. Older clients also send DNs to this call. */
 async function replacePolicies(call: AdminCall): Promise<void> {
   const [name, isGroup] = [parameter(call, "userOrGroup"), parameter(call, "isGroup")];
   const list = call.request.query.get("policyName");
   if (list === undefined) throw invalidArgument("The parameter policyName is missing.");
   if (isGroup !== "true" && isGroup !== "false") throw invalidArgument("The parameter isGroup must be true or false.");
-  await call.change(setPolicies(isGroup === "true" ? { group: name } : { user: name }, namesIn([list])));
+  const [kind, policies] = [isGroup === "true" ? "group" : "user", namesIn([list])] as const;
+  // No local user or group has a comma in its name.
+  if (call.ldap === undefined || !name.includes(",")) {
+    await call.change(setPolicies(kind === "group" ? { group: name } : { user: name }, policies));
+    return;
+  }
+  const holder = await (policies.length === 0 ? call.ldap.holderToDetach(kind, name) : call.ldap.directory.resolve(kind, name));
+  await call.change(setLdapPolicies(holder, policies));
 }
 
 async function associate(call: AdminCall, field: "policiesAttached" | "policiesDetached"): Promise<object> {
-  const { policies, user, group } = bodyOf(call, Association);
-  if ((user === "") === (group === "")) throw invalidArgument("Name either a user or a group.");
-  const holder: Holder = user === "" ? { group } : { user };
-  const names = namesIn(policies);
-  if (names.length === 0) throw invalidArgument("Name at least one policy.");
+  const { kind, name: holderName, policies: names } = associationIn(call);
+  const holder: Holder = kind === "group" ? { group: holderName } : { user: holderName };
   const { before, after } = await call.change((field === "policiesAttached" ? attachPolicies : detachPolicies)(holder, names));
-  const entryIn = (all: Users): User | Group => (user === "" ? requireGroup(all, group) : requireUser(all, user));
+  const entryIn = (all: Users): User | Group => (kind === "group" ? requireGroup : requireUser)(all, holderName);
   const [old, current] = [entryIn(before), entryIn(after)];
   const changed = names.filter((name) => old.policies.includes(name) !== current.policies.includes(name));
   if (changed.length === 0) throw new AdminError("XMinioAdminPolicyChangeAlreadyApplied", "This change is already in effect.");
   return { [field]: changed, updatedAt: timeOf(current.updatedAtMs) };
+}
+
+export function associationIn(call: AdminCall): {
+  readonly kind: "user" | "group";
+  readonly name: string;
+  readonly policies: string[];
+} {
+  const { policies, user, group } = bodyOf(call, Association);
+  if ((user === "") === (group === "")) throw invalidArgument("Name either a user or a group.");
+  const names = namesIn(policies);
+  if (names.length === 0) throw invalidArgument("Name at least one policy.");
+  return { kind: user === "" ? "group" : "user", name: user || group, policies: names };
 }
 
 function namesIn(lists: readonly string[]): string[] {
@@ -122,6 +139,6 @@ function holdersByPolicy(holders: readonly (User | Group)[]): ReadonlyMap<string
   return byPolicy;
 }
 
-function unlessEmpty<Item>(items: readonly Item[]): Item[] | undefined {
+export function unlessEmpty<Item>(items: readonly Item[]): Item[] | undefined {
   return items.length === 0 ? undefined : [...items];
 }

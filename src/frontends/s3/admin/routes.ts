@@ -2,12 +2,13 @@
 import { refused } from "../../s3-protocol/s3-error.ts";
 import type { Route } from "./admin-call.ts";
 import { CLUSTER_ROUTES } from "./cluster.ts";
+import { LDAP_ROUTES } from "./ldap.ts";
 import { POLICY_ROUTES } from "./policies.ts";
 import { SERVICE_ACCOUNT_ROUTES } from "./service-accounts.ts";
 import { USER_ROUTES } from "./users.ts";
 
 export const ROUTES: ReadonlyMap<string, Route> = new Map(
-  Object.entries({ ...USER_ROUTES, ...POLICY_ROUTES, ...SERVICE_ACCOUNT_ROUTES, ...CLUSTER_ROUTES }),
+  Object.entries({ ...USER_ROUTES, ...POLICY_ROUTES, ...SERVICE_ACCOUNT_ROUTES, ...LDAP_ROUTES, ...CLUSTER_ROUTES }),
 );
 
 /** The names of unsupported calls, and the qdfs command for the same purpose. */
@@ -30,6 +31,7 @@ export function routeOf(method: string, name: string): Route {
   const route = ROUTES.get(`${method} ${name}`);
   if (route !== undefined) return route;
   const command = ALTERNATIVES.find(([names]) => names.test(name))?.[1];
-  const supported = " It supports `mc admin user`, `group`, `policy`, `accesskey` and `info`, and `mc quota`.";
+  const supported =
+    " It supports `mc admin user`, `group`, `policy`, `accesskey` and `info`, `mc idp ldap policy` and `accesskey`, and `mc quota`.";
   throw refused(`the call ${method} ${name} of MinIO's admin API`, command ? ` Use \`${command}\` instead.` : supported);
 }

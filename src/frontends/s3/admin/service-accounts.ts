@@ -4,9 +4,11 @@
  */
 import * as v from "valibot";
 import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
+import { minioDn } from "../../iam/policy/dn.ts";
 import { parseJson } from "../../iam/policy/parse.ts";
 import { addAs, type Owner, removeAs, requireVisible, updateAs } from "../../iam/service-accounts.ts";
-import { drawSecret, ensureRootUser, inOrder, ROOT_USER } from "../../iam/users/changes.ts";
+import { type Change, drawSecret, ensureRootUser, inOrder, ROOT_USER } from "../../iam/users/changes.ts";
+import { mappingsFor } from "../../iam/users/ldap-mappings.ts";
 import { groupsOf, type ServiceAccount, serviceAccountsOf, type Users } from "../../iam/users/model.ts";
 import { policyNamed } from "../../iam/users/named-policies.ts";
 import { type AdminCall, bodyOf, isEnabledIn, notManager, parameter, parameters, type Routes, timeOf } from "./admin-call.ts";
@@ -24,7 +26,7 @@ const Text = v.pipe(
 );
 
 /** Unknown fields are refused, because they might be meant to restrict the account. */
-const NewAccount = v.strictObject({
+export const NewAccount = v.strictObject({
   targetUser: Text,
   accessKey: Text,
   secretKey: Text,
@@ -63,6 +65,16 @@ export const SERVICE_ACCOUNT_ROUTES: Routes = {
 async function add(call: AdminCall): Promise<object> {
   const body = bodyOf(call, NewAccount);
   const user = ownerNamed(call, body.targetUser);
+  return await addFor(call, user, body, user === ROOT_USER ? ensureRootUser() : inOrder());
+}
+
+/** `first` runs in the same change, before the account is added. */
+export async function addFor(
+  call: AdminCall,
+  user: string,
+  body: v.InferOutput<typeof NewAccount>,
+  first: Change,
+): Promise<object> {
   const { accessKey = call.random.hex(20).toUpperCase(), secretKey = drawSecret(call.random) } = body;
   const settings = {
     secretKey,
@@ -72,7 +84,7 @@ async function add(call: AdminCall): Promise<object> {
     expiresAtMs: expiryIn(body.expiration),
     policy: policyIn(call, body.policy),
   };
-  await call.change(inOrder(user === ROOT_USER ? ensureRootUser() : inOrder(), addAs(ownerIn(call), user, accessKey, settings)));
+  await call.change(inOrder(first, addAs(ownerIn(call), user, accessKey, settings)));
   return { credentials: { accessKey, secretKey, expiration: timeOf(settings.expiresAtMs ?? 0) } };
 }
 
@@ -98,26 +110,42 @@ async function info(call: AdminCall): Promise<object> {
   const account = requireVisible(ownerIn(call), all, parameter(call, "accessKey"));
   const policy = account.policy === undefined ? mergedPolicyOf(all, account.user) : documentOf(account.policy);
   const expiration = account.expiresAtMs === 0 ? undefined : timeOf(account.expiresAtMs);
-  return { ...describe(call, account), expiration, policy: JSON.stringify(policy) };
+  return { ...describe(call, all, account), expiration, policy: JSON.stringify(policy) };
 }
 
 async function accessKeyInfo(call: AdminCall): Promise<object> {
-  return { ...(await info(call)), userType: "Service Account", userProvider: "builtin" };
+  const all = await call.users();
+  const person = all.ldap?.people.get(requireVisible(ownerIn(call), all, parameter(call, "accessKey")).user);
+  const provider =
+    person === undefined
+      ? { userProvider: "builtin" }
+      : { userProvider: "ldap", ldapSpecificInfo: { username: person.loginName } };
+  return { ...(await info(call)), userType: "Service Account", ...provider };
 }
 
 async function list(call: AdminCall): Promise<object> {
   const user = ownerNamed(call, call.request.query.get("user") || undefined);
-  return { accounts: describeAll(call, serviceAccountsOf(await call.users(), user)) };
+  const all = await call.users();
+  return { accounts: describeAll(call, all, serviceAccountsOf(all, user)) };
 }
 
-/** Sessions are not stored, so they are never listed. */
-async function listByUser(call: AdminCall): Promise<object> {
-  const [named, listType] = [parameters(call, "users"), parameter(call, "listType")];
+/** What a listing of several owners' keys asks for. `owners` is the parameter that names them. */
+export function listingIn(
+  call: AdminCall,
+  owners: string,
+): { readonly named: string[]; readonly isForAll: boolean; readonly listType: string } {
+  const [named, listType] = [parameters(call, owners), parameter(call, "listType")];
   const isForAll = call.request.query.get("all") === "true";
   if (isForAll && !call.isManager) throw notManager();
   if (isForAll && named.length > 0) throw invalidArgument("Ask either for some users or for all.");
   if (!["all", "users-only", "svcacc-only", "sts-only"].includes(listType)) throw invalidArgument("The listType is not valid.");
   if (listType === "sts-only") throw invalidArgument("qdfs does not store temporary credentials, so it cannot list them.");
+  return { named, isForAll, listType };
+}
+
+/** Sessions are not stored, so they are never listed. */
+async function listByUser(call: AdminCall): Promise<object> {
+  const { named, isForAll, listType } = listingIn(call, "users");
   const all = await call.users();
   const byUser = Map.groupBy(all.serviceAccounts.values(), ({ user }) => user);
   const asked = named.length === 0 ? [call.self] : named.map((name) => ownerNamed(call, name));
@@ -125,7 +153,7 @@ async function listByUser(call: AdminCall): Promise<object> {
   const entries = owners
     .filter((user) => (all.users.has(user) || user === call.self) && (listType !== "svcacc-only" || byUser.has(user)))
     .map((user) => {
-      const serviceAccounts = describeAll(call, listType === "users-only" ? [] : (byUser.get(user) ?? []));
+      const serviceAccounts = describeAll(call, all, listType === "users-only" ? [] : (byUser.get(user) ?? []));
       return [shownName(call, user), { serviceAccounts, stsKeys: null }];
     });
   return Object.fromEntries(entries);
@@ -146,16 +174,18 @@ function ownerIn({ isManager, self }: AdminCall): Owner {
   return isManager ? undefined : self;
 }
 
-function describeAll(call: AdminCall, accounts: readonly ServiceAccount[]): object[] | null {
+export function describeAll(call: AdminCall, all: Users, accounts: readonly ServiceAccount[]): object[] | null {
   if (accounts.length === 0) return null;
-  return accounts.toSorted((a, b) => (a.accessKey < b.accessKey ? -1 : 1)).map((account) => describe(call, account));
+  return accounts.toSorted((a, b) => (a.accessKey < b.accessKey ? -1 : 1)).map((account) => describe(call, all, account));
 }
 
-function describe(call: AdminCall, account: ServiceAccount): object {
+/** The keys of a suspended person are shown as off, because they do not work. */
+function describe(call: AdminCall, all: Users, account: ServiceAccount): object {
+  const person = all.ldap?.people.get(account.user);
   return {
     accessKey: account.accessKey,
-    parentUser: shownName(call, account.user),
-    accountStatus: account.isEnabled ? "on" : "off",
+    parentUser: person === undefined ? shownName(call, account.user) : minioDn(person.dn),
+    accountStatus: account.isEnabled && person?.suspension === undefined ? "on" : "off",
     impliedPolicy: account.policy === undefined,
     name: account.name || undefined,
     description: account.description || undefined,
@@ -165,7 +195,9 @@ function describe(call: AdminCall, account: ServiceAccount): object {
 
 /** The statements that apply to a user, as one document. A disabled group keeps only its Deny statements. */
 function mergedPolicyOf(all: Users, user: string): object {
-  const holders = [{ isEnabled: true, policies: all.users.get(user)?.policies ?? [] }, ...groupsOf(all, user)];
+  const person = all.ldap?.people.get(user);
+  const own = person === undefined ? all.users.get(user)?.policies : mappingsFor(all, person).flatMap(({ policies }) => policies);
+  const holders = [{ isEnabled: true, policies: own ?? [] }, ...groupsOf(all, user)];
   const namesOf = (isEnabled: boolean): ReadonlySet<string> =>
     new Set(holders.flatMap((holder) => (holder.isEnabled === isEnabled ? holder.policies : [])));
   const statementsOf = (names: ReadonlySet<string>): unknown[] =>

@@ -6,7 +6,7 @@
 import { createInterface } from "node:readline";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { Child } from "../child.ts";
-import { engineEnv, programArguments } from "../own-program.ts";
+import { engineEnv, inheritedEnv, programArguments } from "../own-program.ts";
 import { settlesWithin } from "../time-limit.ts";
 import { type Directory, type DirectoryCall, visitDirectory } from "./directories.ts";
 
@@ -40,7 +40,7 @@ class HelperProcess {
     let said = "";
     this.child = new Child([process.execPath, ...programArguments(), "--disk-helper"], {
       endsWithInput: true,
-      env: { ...process.env, ...engineEnv() },
+      env: { ...inheritedEnv(), ...engineEnv() },
       stdout: (line) => this.#line.resolve(line),
       stderr: (line) => {
         said ||= `, ${line}`;

@@ -63,7 +63,7 @@ export class World {
   #removedUsers = 0;
 
   /** An open cluster has only the key `root`. */
-  static async start({ isSecure = true, providers = [] } = {}) {
+  static async start({ isSecure = true, providers = [], ...ofGateway } = {}) {
     const [world, real] = [new World(), realRuntime("quiet")];
     let admin = "";
     const serve = (token) => {
@@ -85,7 +85,15 @@ export class World {
     };
     const runtime = { ...real, clock, timers: Object.assign(Object.create(real.timers), { after }) };
     const keys = isSecure ? await keysOfAccounts(world.#client, real) : (await openKeys(client, real, undefined)).keys;
-    world.#gateway = new Gateway({ client: world.#client, runtime, keys, region: "us-east-1", webhooks: new Set(), providers });
+    world.#gateway = new Gateway({
+      client: world.#client,
+      runtime,
+      keys,
+      region: "us-east-1",
+      webhooks: new Set(),
+      providers,
+      ...ofGateway,
+    });
     return world;
   }
 
