@@ -15,7 +15,7 @@ const CPU_TIMES: readonly CpuTime[] = [
   {
     title: "four disks: CPU ms for a put of 1 MiB",
     section: "layouts",
-    qdfs: ["4 disks: put 1 MiB, CPU ms", "direct shards"],
+    qdfs: ["4 disks: put 1 MiB, CPU ms", "qdfs"],
     minio: ["4 disks: put 1 MiB, CPU ms", "MinIO"],
   },
   {

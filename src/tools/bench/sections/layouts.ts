@@ -1,59 +1,48 @@
-/** The speed, CPU time and space of one server with several disks, for each way of storing objects, beside MinIO. */
+/** One server with several disks beside MinIO. Each disk is a file system of its own, so both stores take their default layout. */
 import { mkdirSync } from "node:fs";
+import { join } from "node:path";
 import { formatRoundSize } from "../../../core/base/units.ts";
 import { KIB, MIB } from "../../../core/limits.ts";
 import { freePort } from "../../free-port.ts";
 import { BINARY } from "../../repository.ts";
-import { Comparison } from "../comparison.ts";
+import { Comparison, type Side } from "../comparison.ts";
 import { Daemon, freeAddress } from "../daemon.ts";
-import { Figures } from "../figures.ts";
+import { mountImage } from "../disks/mount.ts";
+import { Figures, inTurns, type Rounds } from "../figures.ts";
 import { scheduleOf } from "../headlines.ts";
-import { applyLoad, prepare, putAndGet, putObjects, valuesOf } from "../load.ts";
-import { diskBytes, processorMs, withDescendants } from "../machine.ts";
+import { applyLoad, type Load, prepare, putAndGet } from "../load.ts";
+import { processorMs, withDescendants } from "../machine.ts";
 import { executableOf } from "../programs.ts";
-import { openS3, ROOT_KEY, type S3Client } from "../s3-client.ts";
+import { openS3, ROOT_KEY } from "../s3-client.ts";
+import type { Scratch } from "../scratch.ts";
 import { type Section, say } from "../section.ts";
-import { type Cluster, type Setup, waitUntil } from "../store.ts";
-import { MINIO, startMinio, WITHOUT_SCANNER } from "../stores/minio.ts";
-import { askServer, defaultStorageFlags, directoryOf, PORT_OFFSETS } from "../stores/several-disks.ts";
+import type { Setup } from "../store.ts";
+import { MINIO, WITHOUT_SCANNER } from "../stores/minio.ts";
+import { PORT_OFFSETS } from "../stores/several-disks.ts";
 
-const SERVERS = [
-  { disks: 4, k: 2, m: 2 },
-  { disks: 6, k: 4, m: 2 },
-] as const;
-const LARGE_BYTES = 32 * MIB;
-const PART_BYTES = 8 * MIB;
-const POLL_MS = 2_000;
-const IDLE_MS = 4_000;
+const DISK_COUNTS = [4, 6, 12];
+const LOADS = [putAndGet(4 * KIB, 32), putAndGet(100 * KIB, 32), putAndGet(MIB, 8), putAndGet(32 * MIB, 2)];
+/** The CPU time of puts includes this period after the last one. */
+const SETTLE_MS = 2_000;
+/** What qdfs does in this further period counts as deferred. Small objects become shards within it. */
+const DEFERRED_MS = 6_000;
+/** Gets leave no work behind, and are many, so they and the warm-up get this share of a round's duration. */
+const SHORT_SHARE = 0.5;
 
-type Shape = (typeof SERVERS)[number];
-type Layout = "direct shards" | "three copies";
-
-interface Server extends Cluster<S3Client> {
-  /** Resolves when objects of this total size are stored as shards. */
-  settle?(sizeBytes: number): Promise<void>;
-  /** Resolves when all data has been scrubbed. */
-  scrub?(): Promise<unknown>;
-}
-
-/** The servers run one after the other, because the background work of one would slow down the next. */
-export const layouts: Section<"seconds" | "mib"> = {
-  summary: "one server with several disks beside MinIO",
-  defaults: { seconds: 2, mib: 512 },
+export const layouts: Section<"rounds" | "seconds"> = {
+  summary: "the elapsed and CPU time of one server with several disks beside MinIO",
+  defaults: { rounds: 3, seconds: 1 },
   programs: [MINIO],
-  async measure({ setupOf, cleanup }, { seconds, mib }) {
-    const figures = new Figures();
-    for (const shape of SERVERS)
-      for (const name of ["MinIO", "direct shards", "three copies"] as const) {
-        say(`${shape.disks} disks, ${name}`);
-        await using own = cleanup.use(new AsyncDisposableStack());
-        const executable = name === "MinIO" ? await executableOf(MINIO, say) : BINARY;
-        const setup = setupOf(`${shape.disks}-${name.replaceAll(" ", "-")}`, executable, own);
-        const server = await (name === "MinIO" ? startMinio(setup, shape.disks, WITHOUT_SCANNER) : startQdfs(setup, shape, name));
-        for (const [row, value] of await costsOf(server, setup, mib, 1000 * seconds))
-          figures.note(`${shape.disks} disks: ${row}`, name, value);
-      }
-    return [figures.table()];
+  async measure(scratch, settings) {
+    const [times, deferred] = [new Figures(), new Figures()];
+    for (const count of settings.quick ? DISK_COUNTS.slice(0, 1) : DISK_COUNTS) {
+      await using own = scratch.cleanup.use(new AsyncDisposableStack());
+      const disks = await mountDisks(scratch, count, own);
+      const qdfs = await startQdfs(scratch.setupOf(`qdfs-${count}`, BINARY, own), disks);
+      const minio = await startMinio(scratch.setupOf(`MinIO-${count}`, await executableOf(MINIO, say), own), disks);
+      await compareTimes({ label: `${count} disks`, qdfs, minio, times, deferred }, settings);
+    }
+    return [times.comparison("times"), deferred.table()];
   },
 };
 
@@ -62,102 +51,108 @@ export const fourDisks: Section<"rounds" | "seconds"> = {
   summary: "the speed of one server with four disks beside MinIO",
   defaults: { rounds: 3, seconds: 1 },
   programs: [MINIO],
-  async measure({ setupOf, cleanup, data }, settings) {
-    const [shape] = SERVERS;
+  async measure(scratch, settings) {
+    const { setupOf, cleanup, data } = scratch;
     const loads = putAndGet(32 * MIB, 2);
     const comparison = new Comparison(data, scheduleOf("four-disks", settings));
-    const minio = await startMinio(setupOf("MinIO", await executableOf(MINIO, say), cleanup), shape.disks);
-    await prepare(minio.client, loads);
-    for (const [layout, condition] of [
-      ["direct shards", ""],
-      ["three copies", "with three copies, "],
+    for (const [flags, condition] of [
+      [[], ""],
+      [["--storage", "copies"], "with three copies, "],
     ] as const) {
       await using own = cleanup.use(new AsyncDisposableStack());
-      const qdfs = await startQdfs(setupOf(layout.replaceAll(" ", "-"), BINARY, own), shape, layout);
-      await prepare(qdfs.client, loads);
-      await comparison.measure(
-        [
-          { ...qdfs, name: "qdfs" },
-          { ...minio, name: "MinIO" },
-        ],
-        loads,
-        condition,
-      );
+      const disks = await mountDisks(scratch, 4, own);
+      const sides = [
+        await startQdfs(setupOf("qdfs", BINARY, own), disks, flags),
+        await startMinio(setupOf("MinIO", await executableOf(MINIO, say), own), disks),
+      ];
+      for (const { client } of sides) await prepare(client, loads);
+      await comparison.measure(sides, loads, condition);
     }
     return [comparison.table()];
   },
 };
 
-async function startQdfs(setup: Setup, { disks, k, m }: Shape, layout: Layout): Promise<Server> {
-  const [address, port] = [await freeAddress(), await freePort(PORT_OFFSETS)];
-  const args = ["server", "--no-console", "--address", address, "--port", String(port)];
-  args.push(...(layout === "three copies" ? ["--storage", "copies"] : defaultStorageFlags(disks)));
-  const paths = Array.from({ length: disks }, (_, index) => directoryOf(setup, index + 1));
-  for (const path of paths) mkdirSync(path);
-  const daemon = new Daemon(setup, "server", [...args, ...paths], ROOT_KEY);
-  const server = {
-    client: await openS3(address),
-    pids: () => withDescendants(daemon.pid),
-    scrub: () => askServer(setup, "scrub", "--until-done"),
-  };
-  const settle = (sizeBytes: number): Promise<void> =>
-    waitUntil("the encoding", POLL_MS, async () => {
-      const { settled, status } = JSON.parse(await askServer(setup, "storage"));
-      return settled && status?.shardBytes >= (sizeBytes * (k + m)) / k;
-    });
-  return layout === "three copies" ? server : { ...server, settle };
+async function mountDisks({ data }: Scratch, count: number, cleanup: AsyncDisposableStack): Promise<readonly string[]> {
+  const disks = Array.from({ length: count }, (_, index) => join(data, `disk${index + 1}`));
+  for (const disk of disks) await mountImage(disk, cleanup);
+  return disks;
 }
 
-/** Resolves with the figure of each row. */
-async function costsOf(server: Server, { dataDir }: Setup, mib: number, durationMs: number): Promise<Map<string, number>> {
-  const { client } = server;
-  /** `work` resolves with the number of its requests. */
-  const timed = async (work: () => Promise<number>): Promise<{ count: number; usedMs: number; wallMs: number }> => {
-    const pids = server.pids();
-    const [beforeMs, beganMs] = [processorMs(pids), performance.now()];
-    return { count: await work(), usedMs: processorMs(pids) - beforeMs, wallMs: performance.now() - beganMs };
+async function startQdfs(setup: Setup, disks: readonly string[], flags: readonly string[] = []): Promise<Side> {
+  const port = await freePort(PORT_OFFSETS);
+  return await start("qdfs", setup, disks, ["--no-console", "--port", String(port), ...flags], ROOT_KEY);
+}
+
+function startMinio(setup: Setup, disks: readonly string[]): Promise<Side> {
+  return start("MinIO", setup, disks, [], WITHOUT_SCANNER);
+}
+
+/** Each store has a directory on every disk. */
+async function start(
+  name: string,
+  setup: Setup,
+  disks: readonly string[],
+  flags: readonly string[],
+  variables: Readonly<Record<string, string>>,
+): Promise<Side> {
+  const [address, paths] = [await freeAddress(), disks.map((disk) => join(disk, name))];
+  for (const path of paths) mkdirSync(path);
+  const daemon = new Daemon(setup, "server", ["server", "--address", address, ...flags, ...paths], variables);
+  return { name, client: await openS3(address), pids: () => withDescendants(daemon.pid) };
+}
+
+interface Pair {
+  readonly label: string;
+  readonly qdfs: Side;
+  readonly minio: Side;
+  readonly times: Figures;
+  readonly deferred: Figures;
+}
+
+async function compareTimes({ label, qdfs, minio, times, deferred }: Pair, { rounds, seconds }: Rounds): Promise<void> {
+  const sides = [qdfs, minio];
+  const [longMs, shortMs] = [1000 * seconds, 1000 * seconds * SHORT_SHARE];
+  const titleOf = ({ kind, sizeBytes }: Load): string => `${kind} ${formatRoundSize(sizeBytes)}`;
+  /** Resolves with the number of requests. */
+  const measure = async (side: Side, load: Load, durationMs: number, settleMs: number): Promise<number> => {
+    const pids = side.pids();
+    const beforeMs = processorMs(pids);
+    const { count, perSec } = await applyLoad(side.client, load, durationMs);
+    await Bun.sleep(settleMs);
+    times.note(`${label}: ${titleOf(load)}, elapsed ms`, side.name, 1000 / perSec);
+    times.note(`${label}: ${titleOf(load)}, CPU ms`, side.name, (processorMs(pids) - beforeMs) / count);
+    return count;
   };
-  await putObjects(client, { directory: "warm-up", files: 200 }, 4 * KIB);
-  const idle = await timed(() => Bun.sleep(IDLE_MS).then(() => 0));
-  const idleShare = idle.usedMs / idle.wallMs;
-  const rows = new Map<string, number>();
-  const note = async (row: string, work: () => Promise<number>): Promise<void> => {
-    const { count, usedMs, wallMs } = await timed(work);
-    say(`${row}: ${count} requests in ${Math.round(wallMs)} ms, with ${usedMs} ms of CPU time`);
-    rows.set(`${row}, CPU ms`, (usedMs - idleShare * wallMs) / count);
-  };
-  let largeBytes = 0;
-  for (const { sizeBytes, files, inFlight } of [
-    { sizeBytes: 4 * KIB, files: 2 * mib, inFlight: 8 },
-    { sizeBytes: MIB, files: Math.ceil(mib / 4), inFlight: 8 },
-    { sizeBytes: LARGE_BYTES, files: Math.ceil(mib / 32), inFlight: 2 },
-  ]) {
-    const [objects, size] = [{ directory: `size-${sizeBytes}`, files }, formatRoundSize(sizeBytes)];
-    const beforeBytes = await diskBytes(dataDir);
-    await note(`put ${size}`, async () => {
-      await putObjects(client, objects, sizeBytes);
-      if (sizeBytes < MIB) return files;
-      largeBytes += files * sizeBytes;
-      await server.settle?.(largeBytes);
-      return files;
-    });
-    await note(
-      `get ${size}`,
-      async () => (await applyLoad(client, { kind: "get", sizeBytes, inFlight }, durationMs, objects)).count,
-    );
-    if (sizeBytes > MIB)
-      rows.set(`bytes on disk for a byte, ${size}`, ((await diskBytes(dataDir)) - beforeBytes) / (files * sizeBytes));
+
+  const idleMs = await usedWithoutWorkMs(qdfs);
+  for (const [put, get] of LOADS) {
+    say(`${label}: ${titleOf(put)} and ${titleOf(get)}`);
+    for (const { client } of sides) {
+      await prepare(client, [get]);
+      for (const load of [put, get]) await applyLoad(client, load, shortMs / 2);
+    }
+    for (let round = 0; round < rounds; round++)
+      for (const side of inTurns(sides, round)) {
+        const count = await measure(side, put, longMs, SETTLE_MS);
+        if (side === qdfs && round === rounds - 1) {
+          const usedMs = Math.max(0, (await usedLaterMs(qdfs)) - idleMs);
+          deferred.note(`${titleOf(put)}, deferred CPU ms`, label, usedMs / count);
+        }
+        await measure(side, get, shortMs, 0);
+      }
   }
-  await note(`put ${formatRoundSize(LARGE_BYTES)} in parts of ${formatRoundSize(PART_BYTES)}`, async () => {
-    const [files, values] = [Math.ceil((mib * MIB) / LARGE_BYTES), valuesOf(LARGE_BYTES)];
-    for (let file = 0; file < files; file += 1) await client.putInParts(`parts/${file}`, values.next(), PART_BYTES);
-    largeBytes += files * LARGE_BYTES;
-    await server.settle?.(largeBytes);
-    return files;
-  });
-  const { scrub } = server;
-  if (scrub !== undefined)
-    for (const pass of ["first", "second"])
-      await note(`${pass} scrub of ${formatRoundSize(LARGE_BYTES)}`, () => scrub().then(() => largeBytes / LARGE_BYTES));
-  return rows.set("between requests, % of a core", 100 * idleShare);
+}
+
+async function usedLaterMs(side: Side): Promise<number> {
+  const pids = side.pids();
+  const beforeMs = processorMs(pids);
+  await Bun.sleep(DEFERRED_MS);
+  return processorMs(pids) - beforeMs;
+}
+
+/** What the servers use in the same period after puts that leave nothing to do. The puts keep the servers from resting. */
+async function usedWithoutWorkMs(side: Side): Promise<number> {
+  await applyLoad(side.client, { kind: "put", sizeBytes: KIB, inFlight: 1 }, 100);
+  await Bun.sleep(SETTLE_MS);
+  return await usedLaterMs(side);
 }

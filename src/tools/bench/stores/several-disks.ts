@@ -3,6 +3,8 @@ import { existsSync, readdirSync, readFileSync, rmSync, statfsSync, statSync } f
 import { join } from "node:path";
 import { RESERVE_FILE } from "../../../adapters/storage/files/reserve.ts";
 import { assert } from "../../../core/base/errors.ts";
+import { planProtection } from "../../../core/cluster/capacity/protection.ts";
+import { formatCode } from "../../../core/cluster/capacity/storage.ts";
 import { freePort } from "../../free-port.ts";
 import { BINARY } from "../../repository.ts";
 import { runCommand } from "../../run-command.ts";
@@ -72,7 +74,7 @@ export async function startQdfsWithDisks({ setupOf, cleanup }: Scratch, code: Co
 }
 
 /** Runs a command against the qdfs server, and resolves with its JSON output. */
-export async function askServer(setup: Setup, ...args: readonly string[]): Promise<string> {
+async function askServer(setup: Setup, ...args: readonly string[]): Promise<string> {
   const env = { HOME: setup.logDir, QDFS_SERVER_DIR: directoryOf(setup, 1) };
   const { exit, stdout, stderr } = await runCommand(BINARY, [...args, "--json"], { env, timeoutMs: REPLACE_MS });
   if (exit !== 0) throw new Error(`qdfs ${args.join(" ")} has failed: ${stderr.slice(-600)}`);
@@ -113,7 +115,8 @@ async function start(setup: Setup, count: number, flags: readonly string[], vari
 
 /** The storage that a start without flags chooses for so many disks. Directories of one file system would keep copies. */
 export function defaultStorageFlags(disks: number): readonly string[] {
-  return disks < 4 ? [] : ["--storage", disks < 6 ? "2+2" : "4+2"];
+  const [code] = planProtection(Array.from({ length: disks }, () => ({ hostId: "own" }))).codes;
+  return code ? ["--storage", formatCode(code)] : [];
 }
 
 export function directoryOf({ dataDir }: Setup, number: number): string {
