@@ -1,5 +1,5 @@
 /** Upper bounds for encoded sizes, which decide where a batch ends. Cheap enough to compute for every operation. */
-import { BATCH_BYTES_MAX, INLINE_BYTES_MAX } from "../../../core/limits.ts";
+import { BATCH_BYTES_MAX, DATA_SHARDS_MIN, INLINE_BYTES_MAX } from "../../../core/limits.ts";
 import { BLOCK_BYTES_MAX, RANGE_REQUEST_BYTES_MAX } from "../../../core/wire/blocks.ts";
 import { type AnswerBody, type Request, type RequestBody, Want } from "../../../core/wire/generated/messages.ts";
 import { storedBytes } from "../../../core/wire/stored-bytes.ts";
@@ -47,6 +47,7 @@ function sizeBytes(value: unknown): number {
  */
 export function reservedBytes(request: Request): number {
   if (request.read?.want === Want.CONTENT || request.fetch) return INLINE_BYTES_MAX;
+  if (request.read?.want === Want.SHARD) return INLINE_BYTES_MAX / DATA_SHARDS_MIN;
   if (request.blocks)
     return (request.blocks.sizeBytes > RANGE_REQUEST_BYTES_MAX ? 0 : request.blocks.sizeBytes) + 2 * BLOCK_BYTES_MAX;
   if (request.changes || request.scan || request.compare || request.read?.archived?.length) return BATCH_BYTES_MAX;
