@@ -103,6 +103,8 @@ export interface NamesOptions {
   readonly deleted?: boolean;
   /** With `deleted`: the SuperNode may leave out files that were deleted before this time. */
   readonly deletedSinceMs?: number;
+  /** The answer counts as incomplete if a name with the prefix has a value in doubt (P73). */
+  readonly settled?: boolean;
   /** Do not wait for the DataNodes' change logs. The answer may be outdated. */
   readonly eventual?: boolean;
   /** Also ask when the entries of the directory and of its subdirectories last changed. */

@@ -5,7 +5,7 @@ import { replaceNodes } from "../../src/client/admin/replace.ts";
 import type { Client } from "../../src/client/client.ts";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { codeOf, ignoreFailure } from "../../src/core/base/errors.ts";
-import { bucketName, USERS } from "../../src/core/base/register-name.ts";
+import { bucketName, policyName, USERS } from "../../src/core/base/register-name.ts";
 import { planProtection } from "../../src/core/cluster/capacity/protection.ts";
 import { configurationOf, partitionOf } from "../../src/core/cluster/map/map.ts";
 import { Buckets } from "../../src/frontends/buckets/buckets.ts";
@@ -198,6 +198,30 @@ test("buckets are found and listed if their marker is in doubt, or cannot be wri
   const buckets = new Buckets(client, cluster.runtime);
   for (const name of ["marked", "plain"]) expect(await outcomeOf(cluster, buckets.require(name))).toBe("done");
   expect(await cluster.until(buckets.list())).toMatchObject([{ name: "marked" }, { name: "plain" }]);
+});
+
+test("a bucket is not deleted while the deletion of its last object is in doubt", async () => {
+  const cluster = new MemoryCluster({ nodes: 8, partitions: 16, n: 4, w: 3, r: 2 });
+  const first = await cluster.client();
+  const replicasOf = (name: string) => configurationOf(cluster.map, partitionOf(cluster.map, name)).sets[0].nodes;
+  // Two replicas of the object fail, but the bucket's own records keep their quorum.
+  const own = [bucketName("/photos"), policyName("/photos"), "/photos/"].map(replicasOf);
+  const [{ path, lost }] = Array.from({ length: 50 }, (_, at) => `/photos/${at}`)
+    .flatMap((path) => [0, 1, 2].map((at) => ({ path, lost: replicasOf(path).slice(at, at + 2) })))
+    .filter(({ lost }) => own.every((nodes) => !lost.every((number) => nodes.includes(number))));
+  await cluster.until(first.makeDirectory("/photos"));
+  await cluster.until(putAll(first, path));
+  cluster.runtime.advance(3_000);
+  await cluster.until(first.remove(path));
+  restartWithout(cluster, lost);
+  const client = await cluster.client("client-later");
+  const remove = () => cluster.until(new Buckets(client, cluster.runtime).remove("photos", "test"));
+  expect(Object.keys(await listed(cluster, client, "/photos/"))).not.toContain(path);
+  await expect(remove()).rejects.toMatchObject({ code: "ServiceUnavailable" });
+
+  for (const number of lost) cluster.restart(number);
+  cluster.runtime.advance(10_000);
+  await remove();
 });
 
 test("a settle that cannot succeed leaves the file readable", async () => {

@@ -13,6 +13,7 @@ export const OUTAGE_BUGS: readonly UnitTestBug[] = [
   ]),
   ...disabledGuards("src/supernode/catalogue/listing.ts", TEST, [
     ["a listing leaves out the values in doubt (P73)", "() => catalogue.doubtful", "() => []", "newest value of each file"],
+    ["a bucket's deletion believes a deletion in doubt (P73)", "request.settled &&", "false &&", "its last object is in doubt"],
   ]),
   ...disabledGuards("src/supernode/catalogue/catalogue.ts", TEST, [
     [

@@ -89,7 +89,9 @@ export class Listing {
     const { prefix, delimiter, after, deleted, times, subdirectories, stamps, soleOperations, unchangedSinceMs, deletedSinceMs } =
       request;
     const looksBelow = times || subdirectories || unchangedSinceMs;
-    const incomplete = await this.#complete(request.eventual, this.#scope(prefix, looksBelow ? "" : delimiter));
+    const missing = await this.#complete(request.eventual, this.#scope(prefix, looksBelow ? "" : delimiter));
+    const isInDoubt = request.settled && this.#catalogue.doubtful.some(({ path }) => path.startsWith(prefix));
+    const incomplete = missing || (isInDoubt ? "too few DataNodes answer to confirm a recent change" : "");
     const limit = Math.min(request.limit || LIST_PAGE_MAX, LIST_PAGE_MAX);
     // Commit now, so that a mount's directory queries do not also have to wait for the next periodic commit.
     if ((times || subdirectories) && request.eventual) this.#catalogue.commit();

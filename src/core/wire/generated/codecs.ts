@@ -4273,7 +4273,7 @@ function writeListReply(w: DirectWriter, m: Message): void {
   if (m.tag != null) w.uint32(162).string(m.tag);
 }
 function readNamesRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { prefix: "", delimiter: "", after: "", limit: 0, deleted: false, eventual: false, times: false, subdirectories: false, stamps: false, unchangedSinceMs: 0, soleOperations: false, deletedSinceMs: 0, known: "" };
+  const m: Message = { prefix: "", delimiter: "", after: "", limit: 0, deleted: false, eventual: false, times: false, subdirectories: false, stamps: false, unchangedSinceMs: 0, soleOperations: false, deletedSinceMs: 0, settled: false, known: "" };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -4289,6 +4289,7 @@ function readNamesRequest(r: StrictReader, outer: number): Message {
       case 104: m.unchangedSinceMs = r.int64(); break;
       case 112: m.soleOperations = r.bool(); break;
       case 120: m.deletedSinceMs = r.int64(); break;
+      case 128: m.settled = r.bool(); break;
       case 162: m.known = r.string(); break;
       default: r.skip(tag);
     }
@@ -4309,6 +4310,7 @@ function writeNamesRequest(w: DirectWriter, m: Message): void {
   if (m.unchangedSinceMs != null) w.uint32(104).int64(m.unchangedSinceMs);
   if (m.soleOperations != null) w.uint32(112).bool(m.soleOperations);
   if (m.deletedSinceMs != null) w.uint32(120).int64(m.deletedSinceMs);
+  if (m.settled != null) w.uint32(128).bool(m.settled);
   if (m.known != null) w.uint32(162).string(m.known);
 }
 function readNameEntry(r: StrictReader, outer: number): Message {
