@@ -135,6 +135,11 @@ describe.if(LONG)("the Helm chart", () => {
 
     test.each([
       ["supernode.replicas=0", 3, 1],
+      ["datanode.replicas=4", 3, 1],
+      ["datanode.replicas=12", 5, 2],
+      ["datanode.replicas=12,chooseErasureCode=false", 3, 1],
+      ["datanode.replicas=12,quorum.copies=3", 3, 1],
+      ["datanode.replicas=5,quorum.copies=5", 5, 2],
       ["supernode.replicas=1", 1, undefined],
       ["supernode.replicas=5", 5, 2],
     ])("%s makes %d SuperNodes, which all pods know, and keeps a majority of them", async (values, count, spare) => {

@@ -31,10 +31,16 @@ labels: {{- include "qdfs.labels" . | nindent 2 }}
 {{ include "qdfs.name" (first .) }}-{{ last . }}.{{ (first .).Release.Namespace }}.svc.{{ (first .).Values.clusterDomain }}
 {{- end -}}
 
-{{/* A new SuperNode needs the recovery key, so an upgrade adds none unless it is asked to. */}}
+{{/*
+A new release with five copies or more gets five SuperNodes, as `qdfs server` does. A new SuperNode needs the recovery key, so an
+upgrade adds none unless it is asked to.
+*/}}
 {{- define "qdfs.supernodes" -}}
 {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-supernode" (include "qdfs.name" .)) -}}
-{{- int .Values.supernode.replicas | default (int (dig "spec" "replicas" 0 ($installed | default dict))) | default 3 -}}
+{{- $isChoosing := and .Values.chooseErasureCode (not (or (int .Values.quorum.write) (int .Values.quorum.read))) -}}
+{{- $copies := int .Values.quorum.copies | default (ternary (int .Values.datanode.replicas) 3 $isChoosing) -}}
+{{- $first := ternary 5 3 (ge $copies 5) -}}
+{{- int .Values.supernode.replicas | default (int (dig "spec" "replicas" 0 ($installed | default dict))) | default $first -}}
 {{- end -}}
 
 {{/*
