@@ -17,7 +17,7 @@ const { AUTOMATIC, OWNER } = QuorumSource;
 /** A leader with the real checks of a code and a quorum. `hosts` has a letter for each disk, of which `full` is used by rows. */
 function store(
   hosts: string,
-  { quorum = "majority", source, code, full = 0, large = 0, launch, isShared = false, fileBytes = 10 } = {},
+  { quorum = "majority", source, code, full = 0, large = 0, launch, isShared = false, lacksSimd = false, fileBytes = 10 } = {},
 ) {
   const nodes = [...hosts].map((hostId, at) => ({ ...nodeOf(at + 1), hostId }));
   const policy = { ...POLICY, ...parseQuorumSpec(quorum), source };
@@ -35,6 +35,7 @@ function store(
     usedBytes,
     freeBytes: DISK_BYTES - usedBytes,
     capacityBytes: DISK_BYTES,
+    lacksSimd,
     fileSystem: { device: isShared ? "one" : String(node.number), usedBytes },
   }));
   const diskBytes = large * DISK_BYTES * nodes.length;
@@ -77,6 +78,9 @@ test.each([
   ["four disks", "aaaa", { code: { k: 2, m: 2 } }, "n=4,w=3,r=2 2+2", "read without any 2 disks instead of 1"],
   ["a single parity shard", "aaaaaa", { code: { k: 5, m: 1 } }, "majority,n=5 4+2", "read without any 2 disks"],
   ["four parity shards", "aaaaaaaa", { code: { k: 4, m: 4 } }, "n=8,w=5,r=4 4+4", "read without any 4 disks"],
+  ["eight disks", "a".repeat(8), { code: { k: 4, m: 2 } }, "majority,n=7 5+3", "any 3 disks instead of 1"],
+  ["twelve disks", "a".repeat(12), { code: { k: 4, m: 2 } }, "majority,n=9 8+4", "any 4 disks instead of 1"],
+  ["twelve disks and no AVX", "a".repeat(12), { lacksSimd: true }, "majority,n=5 copies", "any 2 disks instead of 1"],
   ["a fifth disk", "aaaaa", FOUR, "majority,n=5 3+2", "writes would work without any 2 disks"],
   ["two small machines beside the first", "aaaabc", FOUR, "majority,n=3 2+2", "any one machine could fail"],
   ["one file system", "aaaaaa", { isShared: true }, "majority,n=3 copies", undefined],
@@ -133,12 +137,26 @@ test("a layout that survives fewer disks needs --accept-risk", async () => {
 test.each([
   ["aaaa", FOUR, "majority,n=3 copies"],
   ["aaaaa", { quorum: "majority,n=5", source: AUTOMATIC, code: { k: 3, m: 2 } }, "n=4,w=3,r=2 2+2"],
+  ["aaaaaaa", { quorum: "majority,n=7", source: AUTOMATIC, code: { k: 4, m: 3 } }, "majority,n=5 4+2"],
+  ["aaaaaaaaa", { quorum: "majority,n=9", source: AUTOMATIC, code: { k: 5, m: 4 } }, "majority,n=7 5+3"],
 ])("on the disks %s, a refused drain names the command that allows it", async (hosts, options, layout) => {
   const { client, set } = store(hosts, options);
   const hint = expect.stringMatching(/first run: qdfs storage set auto --without dn-2$/);
   const drain = () => leavePlan(client.map, 2, LeaveStep.DRAIN);
   expect(drain).toThrow(expect.objectContaining({ details: expect.objectContaining({ hint }) }));
   expect(await set(2)).toBe(layout);
+  expect(drain).not.toThrow();
+});
+
+test.each([
+  [8, 7, { k: 5, m: 3 }],
+  [12, 9, { k: 8, m: 4 }],
+])("on %d disks, a refused drain names the narrower code that keeps the parity", (disks, n, { k, m }) => {
+  const { client } = store("a".repeat(disks), { quorum: `majority,n=${n}`, source: AUTOMATIC, code: { k, m } });
+  const hint = expect.stringContaining(`qdfs storage set ${k - 1}+${m}`);
+  const drain = () => leavePlan(client.map, 2, LeaveStep.DRAIN);
+  expect(drain).toThrow(expect.objectContaining({ details: expect.objectContaining({ hint }) }));
+  client.map = withStorage(client.map, { k: k - 1, m });
   expect(drain).not.toThrow();
 });
 

@@ -28,6 +28,9 @@ const FIVE = "majority,n=5";
 
 test.each([
   ["nothing is asked", { disks: 6 }, "5 3 3", ""],
+  ["nothing is asked on eight disks", {}, "7 4 4", ""],
+  ["nothing is asked on twelve disks", { disks: 12 }, "9 5 5", ""],
+  ["EC:2 is asked on twelve disks", { parity: 2, disks: 12 }, "5 3 3", ""],
   ["EC:1 is asked", { parity: 1 }, "3 2 2", ""],
   ["EC:4 is asked on eight disks", { parity: 4 }, "8 5 4", ""],
   ["EC:4 is asked on twelve disks", { parity: 4, disks: 12 }, "9 5 5", ""],

@@ -8,7 +8,13 @@ import type { NodeNumber } from "../../core/base/ids.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { formatMany, formatSize } from "../../core/base/units.ts";
 import { whyCodeDoesNotFit } from "../../core/cluster/capacity/domains.ts";
-import { automaticWish, failuresOf, findIndispensable, planProtection } from "../../core/cluster/capacity/protection.ts";
+import {
+  automaticWish,
+  failuresOf,
+  findIndispensable,
+  type ProtectionWish,
+  planProtection,
+} from "../../core/cluster/capacity/protection.ts";
 import { formatNoSpare } from "../../core/cluster/capacity/protection-advice.ts";
 import { estimateLayout, purgingByMoves } from "../../core/cluster/capacity/room.ts";
 import { purgingWarning, requireRoomForLayout } from "../../core/cluster/capacity/room-verdict.ts";
@@ -59,7 +65,8 @@ export async function planAutomaticLayout(client: Client, output: Output, wish: 
   const map: ObservedMap = { ...(await client.examine(0, 1)).map, ...(await newestMap(client, status)) };
   const leaving = wish.without(map);
   const staying = { ...map, nodes: leaving.reduce((next, number) => withStanding(next, number, Standing.DRAINING), map).nodes };
-  const best = chooseFor(staying, status);
+  // Parity that is the default for all disks is not the owner's choice, so it may fall when some of them leave.
+  const best = chooseFor(staying, status, automaticWish(map));
   const storage = await withDirectShards(client, wish.requestFor(best.code));
   const withQuorum = { ...map, policy: { ...map.policy, ...best.quorum } };
   const target = withStorage(withQuorum, storage);
@@ -108,8 +115,7 @@ export async function applyAutomaticLayout(client: Client, layout: AutomaticLayo
 }
 
 /** @throws QdfsError CLUSTER_WAITING: the owner's quorum needs more DataNodes; or like bestProtection */
-function chooseFor(map: ObservedMap, status: StatusReply): BestProtection {
-  const wish = automaticWish(map);
+function chooseFor(map: ObservedMap, status: StatusReply, wish: ProtectionWish): BestProtection {
   const [count, needed] = [placeable(map).length, wish.quorum?.n ?? 1];
   if (count >= needed) return bestProtection(map, status, wish);
   const why = `the quorum ${formatQuorum(map.policy)} needs ${formatMany(needed, "DataNode")}, and only ${count} would stay`;

@@ -4,8 +4,9 @@ import { join } from "node:path";
 import { QdfsError } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { andList } from "../../core/base/text.ts";
-import { formatSize } from "../../core/base/units.ts";
+import { formatRoundSize, formatSize } from "../../core/base/units.ts";
 import { formatCode } from "../../core/cluster/capacity/storage.ts";
+import { thinBytesMin, thinPiecesOf } from "../../core/cluster/capacity/thin-rows.ts";
 import { formatQuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
 import { type Downtime, describeDowntime, estimateDowntime } from "../../host/minio/downtime.ts";
 import { readInventory } from "../../host/minio/inventory.ts";
@@ -63,8 +64,9 @@ export async function forecastInPlace(output: Output, parts: SurveyParts, scan: 
     downtime: estimateDowntime(workload),
   };
   if (count > 1) {
+    const small = thinPiecesOf(room.map) > 1 ? `those below ${formatRoundSize(thinBytesMin(room.map.policy))}` : "small ones";
     output.text(
-      `without --storage and --quorum, qdfs stores large objects as ${forecast.storage}, and small ones ${replicas} times`,
+      `without --storage and --quorum, qdfs stores large objects as ${forecast.storage}, and ${small} ${replicas} times`,
     );
     const safer = describeSaferLayout(matching, count);
     if (safer !== undefined) output.text(safer);

@@ -27,13 +27,13 @@ export function bestProtection(map: ClusterMap, { nodes }: Pick<StatusReply, "no
   const members = placeable(map);
   const heard = nodes.filter(({ node, usedBytes, freeBytes }) => node.state !== NodeState.DOWN && usedBytes + freeBytes > 0);
   const fileSystems = new Map(heard.map((report) => [report.node.number, fileSystemOf(report) ?? report.node.number]));
-  const disks = members.map((node) => ({ ...node, fileSystem: fileSystems.get(node.number) }));
+  const lacksSimd = nodes.some((report) => report.lacksSimd);
+  const disks = members.map((node) => ({ ...node, fileSystem: fileSystems.get(node.number), lacksSimd }));
   const { codes, ...protection } = planProtection(disks, wish);
   if (wish.code !== undefined || codes.length === 0) return { ...protection, code: wish.code ?? COPIES };
   const silent = members.flatMap(({ number }) => (fileSystems.has(number) ? [] : [nodeName(number)]));
   if (silent.length > 0)
     throw new QdfsError("CLUSTER_WAITING", `the choice of an erasure code needs a report from ${andList(silent)}`);
-  if (nodes.some(({ lacksSimd }) => lacksSimd)) return { ...protection, code: COPIES };
 
   // The choice outlasts a rebuild, during which the partitions still name a lost disk.
   const policy = { ...map.policy, ...protection.quorum };

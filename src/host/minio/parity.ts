@@ -61,10 +61,10 @@ export function matchMinio(minio: Code, drives: number, flags: Omit<ProtectionWi
 
 function layoutFor(drives: number, wish: ProtectionWish): MoveLayout {
   const { failures, quorum, codes } = planProtection(
-    Array.from({ length: drives }, () => ({ hostId: "own" })),
+    Array.from({ length: drives }, () => ({ hostId: "own", lacksSimd: !canRunCodes() })),
     wish,
   );
-  return { failures, quorum, code: (canRunCodes() && codes[0]) || COPIES };
+  return { failures, quorum, code: codes[0] ?? COPIES };
 }
 
 /** What the default of a new store would cost. Undefined unless it survives more drives than `kept` does. */
@@ -99,7 +99,7 @@ export function isSimilarSize(finalBytes: number, minioBytes: number): boolean {
 export function requireSimilarSize(finalBytes: number, minioBytes: number, flags: string): void {
   if (isSimilarSize(finalBytes, minioBytes)) return;
   const sizes = `the objects would take ${formatSize(finalBytes)} instead of MinIO's ${formatSize(minioBytes)}`;
-  const message = `${sizes}, because qdfs compresses nothing, and keeps full copies of small objects. Nothing was copied`;
+  const message = `${sizes}, because qdfs compresses nothing, and keeps full copies of tiny objects. Nothing was copied`;
   const hint = `to accept that, add ${flags}. A quorum with a smaller n needs less space, and survives fewer failed drives`;
   throw new QdfsError("WRONG_STATE", message, { hint, finalBytes, minioBytes });
 }

@@ -43,7 +43,17 @@ test.each([
   [[1, 1, 1], "3,2,2 copies 3"],
   [[4], "4,3,2 2+2 3"],
   [[6], "5,3,3 4+2 5"],
-  [[24], "5,3,3 14+2 5"],
+  [[7], "7,4,4 4+3 5"],
+  [[8], "7,4,4 5+3 5"],
+  [[9], "9,5,5 5+4 5"],
+  [[12], "9,5,5 8+4 5"],
+  [[16], "9,5,5 12+4 5"],
+  [[17], "9,5,5 12+4 5"],
+  [[24], "9,5,5 12+4 5"],
+  [[8, 8, 8], "9,5,5 8+4 5"],
+  [[5, 2, 2], "7,4,4 4+3 5"],
+  [[8, 1, 1], "3,2,2 2+2 3"],
+  [[8, 8], "3,2,2 2+2 3"],
   [[4, 4], "3,2,2 2+2 3"],
   [[2, 1, 1], "3,2,2 2+2 3"],
   [[4, 1, 1], "3,2,2 2+2 3"],
@@ -64,6 +74,14 @@ test.each([
   [[2, 2, 2, 2, 2], { code: { k: 4, m: 2 } }, "3,2,2 4+2 3"],
 ])("on machines with %j disks, %j gets the other half of %s", (sizes, wish, layout) => {
   expect(summary(machines(...sizes), wish)).toBe(layout);
+});
+
+test("where no code can be used, the default is at most five copies, and only the owner gets more", () => {
+  const withoutAvx = machines(12).map((disk, at) => ({ ...disk, lacksSimd: at === 3 }));
+  expect(summary(withoutAvx)).toBe("5,3,3 copies 5");
+  expect(summary(withoutAvx, { failures: 4 })).toBe("9,5,5 copies 5");
+  const unevenZones = machines(...Array(9).fill(1)).map((disk, at) => ({ ...disk, zone: at === 0 ? "a" : "b" }));
+  expect(summary(unevenZones)).toBe("5,3,3 copies 5");
 });
 
 test("with the real placement, a wider quorum survives any one of three machines or zones, and its code is no risk", () => {

@@ -17,7 +17,7 @@ test.if(WITH_MACHINES)("three disks keep all but the latest writes after the los
   await store.expectReadable();
 });
 
-test.if(WITH_MACHINES)("an EC:3 store gets its fourth copies back by the command that its recovery prints", async () => {
+test.if(WITH_MACHINES)("an EC:3 store gets its six copies back by the command that its recovery prints", async () => {
   await using network = await TestNetwork.create(1);
   const store = await SeveralDisks.mount(network, 6);
   const { machine } = store;
@@ -29,8 +29,8 @@ test.if(WITH_MACHINES)("an EC:3 store gets its fourth copies back by the command
   expect(exit, stderr).toBe(0);
   expect(stdout.toString()).toContain("now keeps 3 copies of each file");
   expect(stderr).not.toMatch(/empty place|in shards|in progress/);
-  const [, raise = ""] = /does not return to 4 copies by itself.* run: qdfs (.*)/.exec(stderr) ?? [];
-  expect(raise).toBe("quorum set majority,n=4");
+  const [, raise = ""] = /does not return to 6 copies by itself.* run: qdfs (.*)/.exec(stderr) ?? [];
+  expect(raise).toBe("storage set auto");
   await store.expectReadable();
 
   for (const disk of [4, 5, 6]) await store.insertNew(disk);

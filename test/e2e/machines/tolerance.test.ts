@@ -40,7 +40,7 @@ for (const disks of [3, 4, 5, 6, 7, 8, 9, 12])
     const log = (await store.boot()).log();
     const [{ tolerance, code }] = await machine.rows(["storage"]);
     const { reads, writes, loss } = tolerance.disks;
-    expect(Math.min(reads, loss)).toBeGreaterThanOrEqual(disks < 4 ? 1 : 2);
+    expect(Math.min(reads, loss)).toBe(disks < 4 ? 1 : disks < 7 ? 2 : disks < 9 ? 3 : 4);
     expect(log).toContain(formatTolerance(tolerance));
     for (const command of ["status", "storage", "quorum", "doctor"])
       expect((await machine.run([command])).stdout.toString().replaceAll(/\s+/g, " ")).toContain(formatTolerance(tolerance));

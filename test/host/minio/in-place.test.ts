@@ -15,12 +15,14 @@ import { Move } from "../../../src/host/minio/migration.ts";
 import { readMoveRecord, writeMoveRecord } from "../../../src/host/minio/migration-record.ts";
 import { Pace } from "../../../src/host/minio/pace.ts";
 import { describeLowerTolerance, describeSaferLayout, matchMinio } from "../../../src/host/minio/parity.ts";
+import { PlannedRoom } from "../../../src/host/minio/planned-room.ts";
 import { MoveProgress } from "../../../src/host/minio/progress.ts";
 import { findAwaitedRedundancy } from "../../../src/host/minio/readiness.ts";
 import { SpaceEstimate } from "../../../src/host/minio/room.ts";
 import { MinioVolume } from "../../../src/host/minio/volume.ts";
 import { inspectDirectory } from "../../../src/host/supervisor/machines/directories.ts";
 import { parseMachineList } from "../../../src/host/supervisor/machines/machine-list.ts";
+import { newCluster } from "../../../src/supernode/membership/first-map.ts";
 import { ServedS3 } from "../../frontends/s3/served.ts";
 import { useLightClusters } from "../../support/light-clusters.ts";
 import { codeFrom, refusalOf } from "../../support/refusal.ts";
@@ -278,6 +280,15 @@ function estimateOne(sizeBytes: number, directShards = true): SpaceEstimate {
 test("the peak of space counts small objects as copies, and the copies that precede shards", () => {
   const factorOf = (bytes: number, isDirect?: boolean) => Math.floor(estimateOne(bytes, isDirect).peakBytes / bytes);
   expect([factorOf(200 * KIB), factorOf(600 * KIB), factorOf(8 * MIB), factorOf(8 * MIB, false)]).toEqual([3, 2, 2, 5]);
+});
+
+test("the forecast for twelve drives counts small objects as shards, and not as nine copies", () => {
+  const { quorum, code } = matchMinio({ k: 8, m: 4 }, 12);
+  const drives = Array.from({ length: 12 }, (_, device) => ({ root: `/d${device}`, device, totalBytes: 2 ** 40 }));
+  const { estimate } = new PlannedRoom(newCluster(quorum, realRuntime("quiet").random), code, drives);
+  estimate.addVersions(200 * KIB);
+  expect(quorum.n).toBe(9);
+  expect(estimate.peakBytes / (200 * KIB)).toBeWithin(9 / 5, 2.3);
 });
 
 test("each file system must hold the shares of all its drives", () => {

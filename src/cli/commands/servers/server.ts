@@ -56,9 +56,10 @@ export class MinioServerCommand extends UpCommand {
       machine. A new cluster answers 503 until all machines have joined. To add disks or machines, extend the list and restart.
       On these machines, root and the owner of the directories need no token. See docs/start/cluster.md.
 
-      A new store with four disks or more reads everything without any two of them, and with five or more it also writes. Its
-      quorum, its erasure code and its SuperNodes follow from that number, which MINIO_STORAGE_CLASS_STANDARD=EC:m changes.
-      --quorum and --storage override it, and either alone gets a matching other half. See docs/operations/scaling.md#the-default.
+      A new store reads and writes without any two of five or six disks, three of seven or eight, and four of nine or more. With
+      four disks, it reads without two. Its quorum, its erasure code and its SuperNodes follow from that number, which
+      MINIO_STORAGE_CLASS_STANDARD=EC:m changes. --quorum and --storage override it, and either alone gets a matching other half.
+      See docs/operations/scaling.md#the-default.
 
       A new store runs a SuperNode on each of up to three disks, and on five if it keeps five copies or more. On a single machine,
       --supernodes changes the number, and the store remembers it.

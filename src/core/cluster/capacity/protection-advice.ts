@@ -12,7 +12,8 @@ export const AUTO_COMMAND = "qdfs storage set auto";
 /** Undefined unless more disks could fail. That is not known while a DataNode has not named its file system. */
 export function formatGain(map: LaunchedMap, { nodes }: Pick<StatusReply, "nodes">): string | undefined {
   const fileSystems = new Map(nodes.map((report) => [report.node.number, fileSystemOf(report)]));
-  const disks = placeable(map).map((node) => ({ ...node, fileSystem: fileSystems.get(node.number) }));
+  const lacksSimd = nodes.some((report) => report.lacksSimd);
+  const disks = placeable(map).map((node) => ({ ...node, fileSystem: fileSystems.get(node.number), lacksSimd }));
   if (disks.some(({ fileSystem }) => fileSystem === undefined)) return undefined;
   const { failures, quorum } = planProtection(disks, automaticWish(map));
   if (quorum.n === map.policy.n) return undefined;

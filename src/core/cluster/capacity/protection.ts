@@ -17,7 +17,11 @@ import { mostReplicasIn, promisedCopies, whyCodeDoesNotFit } from "./domains.ts"
 import type { Code } from "./storage.ts";
 
 /** How many disks may fail by default, from each number of disks on. Fewer disks get copies. */
-const DEFAULT_FAILURES: readonly { readonly fromDisks: number; readonly failures: number }[] = [{ fromDisks: 4, failures: 2 }];
+const DEFAULT_FAILURES: readonly { readonly fromDisks: number; readonly failures: number }[] = [
+  { fromDisks: 4, failures: 2 },
+  { fromDisks: 7, failures: 3 },
+  { fromDisks: 9, failures: 4 },
+];
 
 /** A wider stripe saves little more space, and a rebuild has to read all of it. */
 const SHARDS_MAX = 16;
@@ -35,6 +39,8 @@ export interface Disk {
   readonly zone?: string;
   /** Disks with the same value fail together. Absent: it is not known, or does not matter. */
   readonly fileSystem?: string | number | undefined;
+  /** Its processor cannot run an erasure code. */
+  readonly lacksSimd?: boolean | undefined;
 }
 
 /** What the owner has asked for. A quorum and a code take precedence over `failures`. */
@@ -66,14 +72,21 @@ function defaultFailures(disks: number): number | undefined {
 export function planProtection(disks: readonly Disk[], wish: ProtectionWish = {}): Protection {
   const nodes = nodesOn(disks);
   const wanted = wish.code?.m ?? wish.failures ?? defaultFailures(disks.length) ?? 0;
-  const obstacleTo = (m: number): string | undefined => findObstacle(disks, nodes, m, wish.code);
+  const isDefault = wish.code === undefined && wish.failures === undefined;
+  const codesWith = (quorum: QuorumSpec, m: number): readonly Code[] =>
+    disks.some(({ lacksSimd }) => lacksSimd) ? [] : codesFor(nodes, quorum, m);
+  // Without a code, each further failure costs two more copies of everything, so only the owner may ask for that.
+  const isWasteful = (m: number): boolean =>
+    isDefault && m > PARITY_OF_COPIES && codesWith(quorumFor(m, disks.length), m).length === 0;
+  const obstacleTo = (m: number): string | undefined =>
+    findObstacle(disks, nodes, m, wish.code) ?? (isWasteful(m) ? "no erasure code with more parity can be used" : undefined);
   let m = wish.quorum ? 0 : Math.min(wanted, PARITY_SHARDS_MAX);
   while (m > 0 && obstacleTo(m) !== undefined) m--;
   // One failure is what three copies allow anyway, and they get a second parity shard unless the owner has asked for one.
   const isDerived = m > 1 || (m === 1 && wanted === 1);
   const quorum = wish.quorum ?? (isDerived ? quorumFor(m, disks.length) : quorumOfCopies(nodes));
   const parity = isDerived ? m : parityFor(quorum, wish.quorum && wish.failures);
-  const codes = wish.code ? [wish.code].filter(isCode) : codesFor(nodes, quorum, parity);
+  const codes = wish.code ? [wish.code].filter(isCode) : codesWith(quorum, parity);
   return {
     failures: failuresOf(quorum, codes[0]),
     quorum,

@@ -1,4 +1,6 @@
-/** One server with several disks beside MinIO. Each disk is a file system of its own, so both stores take their default layout. */
+/**
+ * One server with several disks beside MinIO. Each disk is a file system of its own, so both stores take their default layout.
+ */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { formatRoundSize } from "../../../core/base/units.ts";
