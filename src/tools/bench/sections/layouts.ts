@@ -126,7 +126,7 @@ async function compareTimes({ label, qdfs, minio, times, deferred }: Pair, { rou
     return count;
   };
 
-  const idleMs = await usedWithoutWorkMs(qdfs);
+  const later: { readonly put: Load; readonly count: number; readonly usedMs: number }[] = [];
   for (const [put, get] of LOADS) {
     say(`${label}: ${titleOf(put)} and ${titleOf(get)}`);
     for (const { client } of sides) {
@@ -136,13 +136,15 @@ async function compareTimes({ label, qdfs, minio, times, deferred }: Pair, { rou
     for (let round = 0; round < rounds; round++)
       for (const side of inTurns(sides, round)) {
         const count = await measure(side, put, longMs, SETTLE_MS);
-        if (side === qdfs && round === rounds - 1) {
-          const usedMs = Math.max(0, (await usedLaterMs(qdfs)) - idleMs);
-          deferred.note(`${titleOf(put)}, deferred CPU ms`, label, usedMs / count);
-        }
+        if (side === qdfs && round === rounds - 1) later.push({ put, count, usedMs: await usedLaterMs(qdfs) });
         await measure(side, get, shortMs, 0);
       }
   }
+  // This comes last, because servers that have just started are not idle.
+  const idleMs = await usedWithoutWorkMs(qdfs);
+  say(`${label}: qdfs has used ${later.map(({ usedMs }) => usedMs).join(", ")} ms later, and ${idleMs} ms without work`);
+  for (const { put, count, usedMs } of later)
+    deferred.note(`${titleOf(put)}, deferred CPU ms`, label, Math.max(0, usedMs - idleMs) / count);
 }
 
 async function usedLaterMs(side: Side): Promise<number> {
