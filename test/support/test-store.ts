@@ -133,7 +133,7 @@ export function contentsOf(top: string, keyFiles?: KeyFiles): Record<string, str
 }
 
 function contentIn(server: string, name: string, keyFiles: KeyFiles | undefined): string | Buffer | undefined {
-  if (/^(identity\.json.*|lock\.db|claim|place|reserve|last-seen\.json)$/.test(name)) return undefined;
+  if (/^(identity\.json.*|lock\.db|.*\.db-wiped|claim|place|reserve|last-seen\.json)$/.test(name)) return undefined;
   const [path, key] = [join(server, name), keyOf(server, keyFiles)];
   if (name.endsWith(".db"))
     return withReadOnly(path, key, (connection) => {

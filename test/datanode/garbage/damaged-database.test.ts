@@ -187,7 +187,7 @@ test("the shards of an abandoned stripe go, although the only recorded stripe ha
   const needed = names();
   const bytes = await until(cluster.disk(1).files.read(needed[0]));
   const abandoned = needed[0].replace(/[0-9a-f]{32}/, "0".repeat(32));
-  await until(cluster.member(1).node.stripes.shards.put(abandoned, once(bytes), false));
+  await until(cluster.member(1).node.stripes.shards.put(abandoned, once(bytes)));
   expect(names()).toContain(abandoned);
   skip(HOUR_MS);
   await run("shard-collector");

@@ -206,8 +206,9 @@ test("while a webhook is away, others go on, and it misses nothing, although the
   await receiver.stop();
   for (const text of ["2", "3"]) await s3.send("PUT", "/away/a", text);
   await seen(3, other);
-  await until(async () => /webhook="#1",outcome="failed"} [1-9]/.test(await metrics()));
-  expect(await metrics()).toMatch(/^qdfs_webhook_delay_seconds{webhook="#1"} 0?[.1-9]/m);
+  await until(async () => /webhook="#\d+",outcome="failed"} [1-9]/.test(await metrics()));
+  const [, away] = /(webhook="#\d+"),outcome="failed"} [1-9]/.exec(await metrics());
+  expect(await metrics()).toMatch(new RegExp(`^qdfs_webhook_delay_seconds{${away}} 0?[.1-9]`, "m"));
   await s3.gateway.drain();
   await s3.client.put("/away/a", Buffer.from("4"));
   s3.gateway = await s3.serve();
@@ -218,7 +219,7 @@ test("while a webhook is away, others go on, and it misses nothing, although the
   expect(receiver.records.map((record) => record.s3.object.sequencer)).toEqual(
     other.records.map((record) => record.s3.object.sequencer),
   );
-  await until(async () => (await metrics()).includes('qdfs_webhook_delay_seconds{webhook="#1"} 0\n'));
+  await until(async () => (await metrics()).includes(`qdfs_webhook_delay_seconds{${away}} 0\n`));
 });
 
 test.if(LONG)(
@@ -266,10 +267,9 @@ test.if(LONG)("an object that the webhook refuses holds up no others, survives a
   s3.gateway = await s3.serve();
   await s3.send("PUT", "/picky/later", "x");
   await until(() => receiver.events.includes("Put later"));
-  const metrics = async () => await (await fetch(`${s3.gateway.endpoint}/.metrics`)).text();
-  expect(await metrics()).toContain('qdfs_webhook_refused_objects{webhook="#1"} 1\n');
+  const [, refused] = /^(qdfs_webhook_refused_objects{webhook="#\d+"}) 1$/m.exec(await metrics());
   receiver.refusedKeys.clear();
-  await until(async () => (await metrics()).includes('qdfs_webhook_refused_objects{webhook="#1"} 0\n'));
+  await until(async () => (await metrics()).includes(`${refused} 0\n`));
   const own = receiver.records.filter(({ s3 }) => s3.object.key === "unwanted");
   expect(own.map(({ s3 }) => s3.object.size)).toEqual([1, 2, undefined]);
   expect(receiver.told.length).toBe(74);
