@@ -1,11 +1,11 @@
 # A cluster of three containers with two volumes each, of which any one container may fail:
-#   export QDFS_CLUSTER_SECRET=$(docker run --rm qdfs:0.11.0 secret)    # keep it: a replacement needs it
+#   export QDFS_CLUSTER_SECRET=$(docker run --rm qdfs:0.12.0 secret)    # keep it: a replacement needs it
 #   docker compose -f deploy/compose-cluster.yaml up
 # S3 is at port 9000 of each container, and at ports 9000, 9010 and 9020 of the host. The web console is one port higher.
 name: qdfs-cluster
 
 x-node: &node
-  image: qdfs:0.11.0
+  image: qdfs:0.12.0
   # The image is in no registry, so it must not be looked for there. docs/start/install.md shows how to build or load it.
   pull_policy: never
   command: server http://node{1...3}/data{1...2}

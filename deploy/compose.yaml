@@ -4,7 +4,7 @@ name: qdfs
 
 services:
   minio:
-    image: qdfs:0.11.0
+    image: qdfs:0.12.0
     # The image is in no registry, so it must not be looked for there.
     pull_policy: never
     build:
