@@ -36,10 +36,11 @@ test.if(WITH_MACHINES)("an EC:3 store gets its six copies back by the command th
   for (const disk of [4, 5, 6]) await store.insertNew(disk);
   await store.boot();
   const doctor = async (): Promise<string> => (await machine.run(["doctor"])).stdout.toString();
-  await store.untilWhole(3);
+  await store.untilWhole(5);
   expect(await doctor()).toContain(`> qdfs ${raise}\n`);
   await machine.ok(raise.split(" "));
   expect(await doctor()).not.toContain("too few copies");
+  await store.untilWhole(5);
   expect(await machine.ok(["storage"])).toContain("3 disks may fail without loss of data");
   await store.expectReadable();
 });
