@@ -24,6 +24,8 @@ export interface PolicySummary {
   /** The policy document, as JSON. */
   readonly text: string;
   readonly isBuiltIn: boolean;
+  /** The DNs of the people and groups of the LDAP directory that have the policy. Absent if there is none. */
+  readonly ldapHolders?: readonly string[];
   /** One sentence for each part of the policy that never matches. Absent if there is none. */
   readonly warnings?: readonly string[];
   readonly updatedAtMs: number;
@@ -31,8 +33,11 @@ export interface PolicySummary {
 
 export interface ServiceAccountSummary {
   readonly accessKey: string;
+  /** The name of a user, or `ldap=NAME` for a person of the LDAP directory. */
   readonly user: string;
   readonly isEnabled: boolean;
+  /** Present while the directory does not admit the key's person. It says why, as a clause. */
+  readonly suspension?: string;
   readonly needsSecret: boolean;
   readonly name: string;
   readonly description: string;
@@ -174,7 +179,7 @@ export interface UserManagement {
 }
 
 export interface AccessQuestion {
-  /** The name of a user, or the access key of a service account. */
+  /** The name of a user, the access key of a service account, or `ldap=NAME` for a person with a key or a recent session. */
   readonly accessKey: string;
   /** An action as policies name it, such as `s3:GetObject`. The prefix `s3:` is optional. */
   readonly action: string;

@@ -23,6 +23,7 @@ export function refusalReasons({ users, groups, serviceAccounts }: UserListing, 
   const disabled = groups.filter((group) => !group.isEnabled && user?.groups.includes(group.name));
   return [
     ...(account?.expiresAtMs && nowMs >= account.expiresAtMs ? ["it has expired"] : []),
+    ...(account?.suspension ? [account.suspension] : []),
     ...((account ?? user)?.needsSecret ? ["it has no secret key"] : []),
     ...(user?.isEnabled === false ? [`the user ${user.name} is disabled`] : []),
     ...disabled.map((group) => `the group ${group.name} is disabled`),

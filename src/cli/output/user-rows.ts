@@ -63,7 +63,7 @@ export function printServiceAccounts(output: Output, accounts: readonly Api.Serv
   printRows(output, rows, [
     { title: "service account", cell: (row) => row.accessKey },
     { title: "user", cell: (row) => row.user },
-    { title: "status", cell: (row) => (row.expired ? "expired" : statusOf(row)) },
+    { title: "status", cell: (row) => (row.expired ? "expired" : row.suspension ? "suspended" : statusOf(row)) },
     { title: "own policy", cell: (row) => (row.policy === null ? "no" : "yes") },
     { title: "expires", cell: (row) => row.expires ?? "-" },
     { title: "name", cell: (row) => row.name || "-" },

@@ -2,6 +2,7 @@
 
 import type { Action } from "../iam/policy/actions.ts";
 import { bucketPolicy, putBucketPolicy, removeBucketPolicy, setPublic } from "./access/bucket-policy.ts";
+import { attachToDirectory, detachFromDirectory, listDirectory, showPerson } from "./access/directory.ts";
 import { changeGrant, listGrants } from "./access/grants.ts";
 import { keyAccess } from "./access/key-access.ts";
 import { ownFolders } from "./access/own-folders.ts";
@@ -110,6 +111,10 @@ export const ADMIN_CALLS: readonly (readonly [name: string, call: Call])[] = [
   ["GET users", managerCall(users.listUsers)],
   ["GET people", managerCall(users.listSignIns)],
   ["POST revoke-sessions", entryCall(users.endSessions)],
+  ["GET directory", managerCall(listDirectory)],
+  ["GET person", entryCall(showPerson)],
+  ["POST directory-attach", managerCall(attachToDirectory)],
+  ["POST directory-detach", managerCall(detachFromDirectory)],
   ["GET can", managerCall(users.can)],
   ["POST create-user", entryCall(users.createUser)],
   ["POST change-user", entryCall(users.changeUser)],

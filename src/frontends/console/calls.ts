@@ -53,11 +53,14 @@ const CLUSTER_CALLS: readonly Row[] = [
 const session = perKeyCall(
   async ({
     gateway,
+    hasDirectory,
     rights: { isOperator, isManager, mayManageOwnServiceAccounts, mayChangeOwnSecret, mayCreateBuckets },
   }): Promise<Session> => {
     return {
       user: gateway?.accessKey,
       displayName: gateway?.providerSession?.displayName,
+      isOfDirectory: gateway?.providerSession?.isOfDirectory,
+      hasDirectory,
       isOperator,
       isManager,
       mayManageOwnServiceAccounts,

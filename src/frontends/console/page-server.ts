@@ -111,6 +111,7 @@ export class PageServer {
     const consoleRequest: UncheckedRequest = {
       runtime,
       gateway: principal.gateway,
+      hasDirectory: authority?.callers.ldap && true,
       rights: principal.rights,
       by: principal.by,
       record,

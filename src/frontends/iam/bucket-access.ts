@@ -10,7 +10,7 @@ import { listedKeys } from "./listed-keys.ts";
 import { isManager } from "./managing.ts";
 import { Owners } from "./owners.ts";
 import type { EnforcedPolicy } from "./policy/policies.ts";
-import { ALL_TOKENS, type ClaimMatch, providerRoles, subjectsNamedIn } from "./provider-roles.ts";
+import { ALL_TOKENS, type ClaimMatch, directoryRoles, providerRoles, subjectsNamedIn } from "./provider-roles.ts";
 import { type KnownUser, UserDirectory } from "./user-directory.ts";
 import { readUsers } from "./users/administration.ts";
 import type { Group, User, Users } from "./users/model.ts";
@@ -118,7 +118,7 @@ export function subjectsUnder(
   return [...subjects, ...named];
 }
 
-/** The groups, the users and service accounts that gateways accept, and the providers through which somebody has signed in. */
+/** The groups, the users and service accounts that gateways accept, the providers in use, and the directory. */
 export function* userSubjects(all: Users, keys: Pick<AccessKeys, "get" | "hasKeyNamed">, nowMs: number): Generator<Subject> {
   for (const group of [...all.groups.values()].sort((a, b) => (a.name < b.name ? -1 : 1))) {
     const member = newMemberOf(all, group, nowMs);
@@ -130,7 +130,8 @@ export function* userSubjects(all: Users, keys: Pick<AccessKeys, "get" | "hasKey
     if (caller === undefined || keys.hasKeyNamed(caller.name) || keys.get(name) !== undefined) continue;
     yield [caller.serviceAccount ? { kind: "service-account", name, user: caller.name } : { kind: "user", name }, caller];
   }
-  for (const { caller, ...role } of providerRoles(all, all.oidc?.providers ?? [])) yield [{ kind: "provider", ...role }, caller];
+  const roles = [...providerRoles(all, all.oidc?.providers ?? []), ...directoryRoles(all)];
+  for (const { caller, ...role } of roles) yield [{ kind: "provider", ...role }, caller];
 }
 
 /** An imaginary user that has only the policies of this group. */

@@ -2,9 +2,11 @@
  * Imaginary callers that stand for those who can sign in through a provider, for reports about access. Nobody knows these people
  * in advance, so there is one caller for each way in which a token selects policies. Pure.
  */
-import { ANY_CLAIMS, type ClaimSource } from "./policy/claims.ts";
+import { ANY_CLAIMS, type ClaimSource, LDAP_CLAIMS } from "./policy/claims.ts";
 import { listOf, type Statement } from "./policy/parse.ts";
 import { type KnownUser, UserDirectory } from "./user-directory.ts";
+import { ldapMappings } from "./users/ldap-mappings.ts";
+import { LDAP } from "./users/ldap-people.ts";
 import type { ProviderRules, Users } from "./users/model.ts";
 import { allPolicies, policyNamed } from "./users/named-policies.ts";
 import { revokedName, subjectName } from "./users/sign-ins.ts";
@@ -33,7 +35,7 @@ interface Selection {
 export function providerRoles(all: Users, providers: readonly ProviderRules[]): readonly ProviderRole[] {
   const exact = new UserDirectory(all);
   return providers.flatMap((provider) => {
-    const general = new UserDirectory(withNameAsClaim(all, provider.name));
+    const general = new UserDirectory(withNameAs(all, `${provider.name}=\${jwt:sub}`));
     return selectionsOf(all, provider).flatMap(({ policies: selected, subject, ...which }): ProviderRole[] => {
       const policies = [...new Set([...provider.rolePolicies, ...selected])];
       const callerIn = (directory: UserDirectory, name: string, claims: ClaimSource = ANY_CLAIMS): KnownUser =>
@@ -49,6 +51,26 @@ export function providerRoles(all: Users, providers: readonly ProviderRules[]): 
       ];
     });
   });
+}
+
+/** The same for an LDAP directory, with one caller for each person or group that has policies. */
+export function directoryRoles(all: Users): readonly ProviderRole[] {
+  const mappings = ldapMappings(all);
+  if (mappings.length === 0) return [];
+  const general = new UserDirectory(withNameAs(all, `\${ldap:username}`));
+  const ldapClaims: readonly string[] = Object.values(LDAP_CLAIMS);
+  const claims: ClaimSource = { get: (claim) => (ldapClaims.includes(claim) ? "any" : []) };
+  const callerWith = (policies: readonly string[]): KnownUser =>
+    general.ofProvider({ name: LDAP, isFromMinio: false }, { name: `${LDAP}=(anybody)`, policies, claims });
+  return [
+    { name: LDAP, selection: ALL_TOKENS, caller: callerWith([]) },
+    ...mappings.map(({ kind, dn, policies }) => ({
+      name: LDAP,
+      selection: kind === "group" ? `the members of ${dn}` : `the person ${dn}`,
+      match: { claim: kind, value: dn },
+      caller: callerWith(policies),
+    })),
+  ];
 }
 
 function selectionsOf(all: Users, { policyClaim, grants }: ProviderRules): readonly Selection[] {
@@ -67,9 +89,9 @@ function selectionsOf(all: Users, { policyClaim, grants }: ProviderRules): reado
   ];
 }
 
-/** The name of an unknown person can be any that begins with the provider's, so it is analysed like a claim. */
-function withNameAsClaim(all: Users, provider: string): Users {
-  const rewritten = (text: string): string => text.replace(/\$\{aws:user(?:name|id)\}/gi, `${provider}=\${jwt:sub}`);
+/** The name of an unknown person can be almost any, so it is analysed like a claim. */
+function withNameAs(all: Users, variable: string): Users {
+  const rewritten = (text: string): string => text.replace(/\$\{aws:user(?:name|id)\}/gi, () => variable);
   return { ...all, policies: new Map([...all.policies].map(([name, one]) => [name, { ...one, text: rewritten(one.text) }])) };
 }
 
@@ -97,7 +119,7 @@ export function subjectsNamedIn(text: string, provider: string): readonly string
 export function separatesPeople({ source, usedClaims }: Statement, from: string, to: string): boolean {
   if (usedClaims === undefined) return false;
   return listOf(source.Resource ?? source.NotResource ?? []).some((arn) => {
-    const before = /^(.*)\$\{jwt:/is.exec(arn)?.[1];
+    const before = /^(.*)\$\{(?:jwt|ldap):/is.exec(arn)?.[1];
     if (before === undefined) return false;
     const levels = /[*?]/.test(before) ? undefined : before.split("/").length + 1;
     return from.split("/", levels).join("/") !== to.split("/", levels).join("/");

@@ -3,7 +3,8 @@
  * * the bucket `photos`, with `a.txt` (versions 1 and 2), `dir/b.txt`, `c.png`, `spare-1` to `spare-3`, and `gone.txt` in the
  *   trash;
  * * the empty buckets `empty` and `settings`;
- * * the user `anna` in the group `staff`, her service account `key-of-anna`, and the policy `of-anna`.
+ * * the user `anna` in the group `staff`, her service account `key-of-anna`, and the policy `of-anna`;
+ * * the person `carl` of a directory.
  */
 import type { Action } from "../../../src/frontends/iam/policy/actions.ts";
 
@@ -155,6 +156,10 @@ const USER_CASES: Cases = {
   "GET users": { needs: "manager" },
   "GET people": { needs: "manager" },
   "POST revoke-sessions": { needs: "manager", query: { name: "sso=leaver" } },
+  "GET directory": { needs: "manager" },
+  "GET person": { needs: "manager", query: { name: "ldap=carl" } },
+  "POST directory-attach": { needs: "manager", body: { kind: "user", holder: "uid=carl,dc=org", policy: "readonly" } },
+  "POST directory-detach": { needs: "manager", body: { kind: "user", holder: "uid=carl,dc=org", policy: "readonly" } },
   "GET can": { needs: "manager", query: { accessKey: "anna", action: "GetObject", resource: "photos/a.txt" } },
   "POST create-user": { needs: "manager", query: { name: "bert" } },
   "POST change-user": { needs: "manager", query: anna, body: { "add-policy": "readonly" } },

@@ -87,8 +87,13 @@ export class SharedConsole implements AsyncDisposable {
   }
 
   /** The gateway trusts loopback as a proxy, so a test can choose its address with X-Forwarded-For. */
-  static async start(kind: "open" | "secure", disks = {}, providers: readonly ProviderConfig[] = []): Promise<SharedConsole> {
-    const options = { key: ROOT_KEY, trustedProxies: ["127.0.0.1"], providers };
+  static async start(
+    kind: "open" | "secure",
+    disks = {},
+    providers: readonly ProviderConfig[] = [],
+    more = {},
+  ): Promise<SharedConsole> {
+    const options = { key: ROOT_KEY, trustedProxies: ["127.0.0.1"], providers, ...more };
     let token: string | undefined;
     const serveSecure = (admin: string) => {
       if (token !== undefined) return serveAnotherGateway(admin);

@@ -149,7 +149,7 @@ test("the client's secret goes into the form if the provider refuses it in the h
 test("a provider that is down keeps its button, gets a bounded number of calls, and locks no key out", async () => {
   const stranger = new Visitor(served.link);
   await expect(served.visit("down")).rejects.toThrow("cannot be used");
-  const buttons = JSON.parse((await stranger.call("GET sign-in-providers")).text);
+  const buttons = JSON.parse((await stranger.call("GET sign-in-methods")).text).providers;
   expect(buttons.map(({ displayName }) => displayName)).toEqual(["Company", "fixed", "down", "moved", "scoped"]);
   provider.intercept = (path) => (path === "/token" ? new Response("nonsense") : undefined);
   const from = { "x-forwarded-for": "192.0.2.7" };

@@ -11,6 +11,7 @@ import { printPolicyWarnings } from "../../output/policy-warnings.ts";
 import { keptPolicies } from "../../output/user-changes.ts";
 import { policyRow, printGroups } from "../../output/user-rows.ts";
 import type { RunnableCommand } from "../../parsing/verb.ts";
+import { directoryFlag, directoryOf } from "./directory-flag.ts";
 
 class UserGroupCommand extends UserCommand {
   static override paths = [["user", "group"]];
@@ -96,38 +97,65 @@ abstract class AttachmentCommand extends UserCommand {
   readonly policies = Option.Rest({ name: "POLICY", required: 1 });
   readonly user = Option.String("--user", { description: "USER the user whose policies change" });
   readonly group = Option.String("--group", { description: "GROUP the group whose policies change" });
+  readonly ldapUser = Option.String("--ldap-user", { description: "NAME the login name or the DN of a person in the directory" });
+  readonly ldapGroup = Option.String("--ldap-group", { description: "NAME the name or the DN of a group in the directory" });
+  readonly ldap = directoryFlag();
   protected abstract readonly verb: "attach" | "detach";
 
   override async run(output: Output): Promise<Exit> {
+    const { user, group, ldapUser, ldapGroup, verb } = this;
+    if ([user, group, ldapUser, ldapGroup].filter((name) => name !== undefined).length !== 1)
+      throw new QdfsError("BAD_USAGE", `user ${verb} needs either --user or --group, or one of --ldap-user and --ldap-group`);
+    if (ldapUser !== undefined) await this.changeMapping(output, "user", ldapUser);
+    if (ldapGroup !== undefined) await this.changeMapping(output, "group", ldapGroup);
+    if (user !== undefined) await this.changeHolder(output, { user });
+    if (group !== undefined) await this.changeHolder(output, { group });
+    return Exit.DONE;
+  }
+
+  private async changeHolder(output: Output, holder: PolicyHolder): Promise<void> {
     const { policies, verb } = this;
-    const holder = this.holder();
     const kept = await this.withUsers(async (users) => {
       await users[verb](holder, policies);
       return verb === "detach" ? keptPolicies(await users.list(), holder, policies) : [];
     });
-    const who = "user" in holder ? `the user ${holder.user}` : `the group ${holder.group}`;
+    this.report(output, holder, "user" in holder ? `the user ${holder.user}` : `the group ${holder.group}`, kept);
+  }
+
+  private async changeMapping(output: Output, kind: "user" | "group", typed: string): Promise<void> {
+    const { policies, verb } = this;
+    const directory = await directoryOf(this.ldap);
+    const { attachByName, detachByName } = await import("../../../frontends/iam/ldap/administration.ts");
+    const { dn, kept } = await this.withUsers((users) =>
+      (verb === "attach" ? attachByName : detachByName)(users, directory, { kind, typed }, policies),
+    );
+    if (verb === "attach" && directory === undefined)
+      output.notice("nothing has checked that the directory has this DN. With --ldap FILE, the command does");
+    this.report(output, kind === "user" ? { ldapUser: dn } : { ldapGroup: dn }, `the LDAP ${kind} ${dn}`, kept);
+  }
+
+  private report(output: Output, holder: object, who: string, kept: readonly string[]): void {
+    const { policies, verb } = this;
     output.row(
       { ...holder, [`${verb}ed`]: policies, ...(kept.length > 0 && { kept }) },
       kept.length > 0
         ? `detached ${andList(policies)} from ${who}, but ${kept.join("; ")}`
         : `${who} ${verb === "attach" ? "has" : "does not have"} ${andList(policies)}`,
     );
-    return Exit.DONE;
-  }
-
-  private holder(): PolicyHolder {
-    const { user, group } = this;
-    if (user !== undefined && group === undefined) return { user };
-    if (group !== undefined && user === undefined) return { group };
-    throw new QdfsError("BAD_USAGE", `user ${this.verb} needs either --user or --group`);
   }
 }
 
 class UserAttachCommand extends AttachmentCommand {
   static override paths = [["user", "attach"]];
   static override usage = Command.Usage({
-    details: "Attaches named policies to a user or a group, in addition to those that it has.",
-    examples: [["Let a group read all objects", "$0 user attach readonly --group staff"]],
+    details: `
+      Attaches named policies to a user or a group, in addition to those that it has. People and groups of the LDAP directory are
+      looked up there. Without the directory's settings, give a whole DN.
+    `,
+    examples: [
+      ["Let a group read all objects", "$0 user attach readonly --group staff"],
+      ["Do the same for a group of the directory", "$0 user attach readonly --ldap-group design --ldap ldap.toml"],
+    ],
   });
 
   protected override readonly verb = "attach";
@@ -136,7 +164,10 @@ class UserAttachCommand extends AttachmentCommand {
 class UserDetachCommand extends AttachmentCommand {
   static override paths = [["user", "detach"]];
   static override usage = Command.Usage({
-    details: "Detaches named policies from a user or a group. A user keeps the policies that it gets through its groups.",
+    details: `
+      Detaches named policies from a user or a group. A user keeps the policies that it gets through its groups. For an entry that
+      the LDAP directory no longer has, give its DN.
+    `,
     examples: [["Take a policy away from a user", "$0 user detach readwrite --user anna"]],
   });
 

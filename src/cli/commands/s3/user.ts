@@ -2,16 +2,20 @@ import { Command, Option } from "clipanion";
 import type { ServiceAccountOptions } from "../../../client/user-types.ts";
 import { Exit, isExpected, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { parseDuration } from "../../../core/base/units.ts";
+import type { UserAdministration } from "../../../frontends/iam/users/administration.ts";
 import { readSmallFile } from "../../../host/local/small-file.ts";
 import { fileOrStdin, UserCommand, UserSecretCommand } from "../../base/user-command.ts";
 import { sameClusterFlags } from "../../locations/same-cluster.ts";
+import { printDirectory, printMappings, printPerson } from "../../output/directory-rows.ts";
 import type { Output } from "../../output/output.ts";
 import { printPolicyWarnings } from "../../output/policy-warnings.ts";
 import { printRevoked, printSignIns } from "../../output/sign-in-rows.ts";
 import { refusalReasons } from "../../output/user-changes.ts";
 import { printCredentials, printGroups, printPolicies, printServiceAccounts, printUsers } from "../../output/user-rows.ts";
 import type { CommandGroup } from "../../parsing/verb.ts";
+import { directoryFlag, directoryOf } from "./directory-flag.ts";
 import { UserCanCommand } from "./user-can.ts";
+import { UserLdapCommand } from "./user-ldap.ts";
 import { PERMISSION_SUBCOMMANDS } from "./user-permissions.ts";
 import { TRANSFER_SUBCOMMANDS } from "./user-transfer.ts";
 
@@ -48,7 +52,8 @@ class UserLsCommand extends UserCommand {
   static override paths = [["user", "ls"]];
   static override usage = Command.Usage({
     details: `
-      Lists the users, the OpenID Connect providers, and who has signed in through them in the last 30 days. The flags select
+      Lists the users, the OpenID Connect providers, who has signed in through them in the last 30 days, and the people and groups
+      of the LDAP directory that have policies, keys or recent sessions. The flags select
       something else. With --json and no other flag, it lists only the users. It never shows secret keys.
     `,
     examples: [
@@ -63,6 +68,7 @@ class UserLsCommand extends UserCommand {
   readonly policies = Option.Boolean("--policies", false, { description: "list the named policies" });
   readonly keys = Option.Boolean("--keys", false, { description: "list the service accounts" });
   readonly signIns = Option.Boolean("--sign-ins", false, { description: "list the providers and their recent sign-ins" });
+  readonly directory = Option.Boolean("--directory", false, { description: "list the people and groups of the LDAP directory" });
 
   override async run(output: Output): Promise<Exit> {
     await this.withUsers(async (users) => {
@@ -75,17 +81,29 @@ class UserLsCommand extends UserCommand {
         if (listing.providers.length === 0) output.notice("there are no providers. See docs/guides/single-sign-on.md");
         printSignIns(output, listing);
       }
-      if (this.groups || this.policies || this.keys || this.signIns) return;
+      if (this.directory) printDirectory(output, await users.directory());
+      if (this.groups || this.policies || this.keys || this.signIns || this.directory) return;
       printUsers(output, all.users);
       // Programs take each row of JSON for a user.
-      const listing = output.options.json ? undefined : await users.signIns().catch(warnUnread(output));
-      if (listing?.providers.length) {
-        if (all.users.length > 0) output.text("");
-        printSignIns(output, listing);
-      } else if (all.users.length === 0) output.notice("there are no users. `qdfs user add` adds one");
+      const hasOthers = !output.options.json && (await printOthers(output, users, all.users.length > 0));
+      if (all.users.length === 0 && !hasOthers) output.notice("there are no users. `qdfs user add` adds one");
     });
     return Exit.DONE;
   }
+}
+
+/** Prints those who come from a provider or the directory. Returns whether there are any. */
+async function printOthers(output: Output, users: UserAdministration, hasUsers: boolean): Promise<boolean> {
+  const [signIns, directory] = [await users.signIns().catch(warnUnread(output)), await users.directory()];
+  const parts = [
+    ...(signIns?.providers.length ? [() => printSignIns(output, signIns)] : []),
+    ...(directory.mappings.length + directory.people.length > 0 ? [() => printDirectory(output, directory)] : []),
+  ];
+  for (const [at, print] of parts.entries()) {
+    if (hasUsers || at > 0) output.text("");
+    print();
+  }
+  return parts.length > 0;
 }
 
 /** For commands whose main work does not depend on the record of sign-ins. */
@@ -99,14 +117,22 @@ function warnUnread(output: Output): (error: unknown) => undefined {
 class UserShowCommand extends UserCommand {
   static override paths = [["user", "show"]];
   static override usage = Command.Usage({
-    details: "Shows a user with its groups and service accounts, or a single service account.",
-    examples: [["Show a user", "$0 user show anna"]],
+    details: `
+      Shows a user with its groups and service accounts, or a single service account. For a person of the LDAP directory, NAME is
+      ldap=LOGIN.
+    `,
+    examples: [
+      ["Show a user", "$0 user show anna"],
+      ["Show the groups, policies and keys of a person", "$0 user show ldap=bert"],
+    ],
   });
 
   protected override readonly mutates = false;
   readonly name = Option.String({ name: "NAME" });
+  readonly ldap = directoryFlag();
 
   override async run(output: Output): Promise<Exit> {
+    if (this.name.startsWith("ldap=")) return await this.showPerson(output);
     const all = await this.withUsers((users) => users.list());
     const users = all.users.filter(({ name }) => name === this.name);
     const groups = all.groups.filter(({ members }) => members.includes(this.name));
@@ -116,6 +142,23 @@ class UserShowCommand extends UserCommand {
     printUsers(output, users);
     printGroups(output, groups);
     printServiceAccounts(output, accounts);
+    return Exit.DONE;
+  }
+
+  private async showPerson(output: Output): Promise<Exit> {
+    const [directory, { describePerson }] = await Promise.all([
+      directoryOf(this.ldap),
+      import("../../../frontends/iam/ldap/administration.ts"),
+    ]);
+    await this.withUsers(async (users) => {
+      const person = await describePerson(users, directory, this.name);
+      printPerson(output, person);
+      printMappings(output, person.mappings);
+      printServiceAccounts(
+        output,
+        (await users.list()).serviceAccounts.filter(({ user }) => user === person.name),
+      );
+    });
     return Exit.DONE;
   }
 }
@@ -177,6 +220,8 @@ class UserRevokeCommand extends UserCommand {
 
       Tokens that the provider has issued so far are refused too, but a new token works. So remove the person at the provider
       first. See docs/guides/single-sign-on.md.
+
+      For a person of the LDAP directory, NAME is ldap=LOGIN. Their service accounts keep working.
     `,
     examples: [
       ["End the sessions of one person", "$0 user revoke sso=5d1c7e52-9b0a-4f6e-8c3d-2a7b41e0f9c6"],
@@ -192,7 +237,8 @@ class UserRevokeCommand extends UserCommand {
   override async run(output: Output): Promise<Exit> {
     await this.withUsers(async (users) => {
       const name = await users.revokeSessions(this.name, { forget: this.forget });
-      const found = name.includes("=") ? await users.lookUp(this.name).catch(warnUnread(output)) : undefined;
+      const found =
+        name.includes("=") && !name.startsWith("ldap=") ? await users.lookUp(this.name).catch(warnUnread(output)) : undefined;
       await printRevoked(output, name, found, sameClusterFlags(this));
     });
     return Exit.DONE;
@@ -233,6 +279,7 @@ class UserKeyCommand extends UserSecretCommand {
     details: `
       Creates a service account: an additional access key with at most the permissions of the user NAME. With --update, NAME is the
       access key of a service account, and the flags change it. \`qdfs user rm\`, \`disable\` and \`secret\` accept its access key too.
+      For a person of the LDAP directory, NAME is ldap=LOGIN.
     `,
     examples: [
       ["Create a limited key for 90 days", "$0 user key anna --policy-file read-photos.json --ttl 90d --name gallery"],
@@ -252,6 +299,7 @@ class UserKeyCommand extends UserSecretCommand {
   readonly ttl = Option.String("--ttl", { description: "DURATION time until it expires, as in 90d (default: never)" });
   readonly name = Option.String("--name", { description: "LABEL a short name for listings" });
   readonly description = Option.String("--description", { description: "TEXT what the key is for" });
+  readonly ldap = directoryFlag();
 
   override async run(output: Output): Promise<Exit> {
     const { owner, accessKey } = this;
@@ -270,9 +318,12 @@ class UserKeyCommand extends UserSecretCommand {
       return Exit.DONE;
     }
     const secretKey = this.givenSecret(output);
-    const credentials = await this.withUsers((users, nowMs) =>
-      users.addServiceAccount(owner, { ...optionsAt(nowMs), accessKey, secretKey }),
-    );
+    const credentials = await this.withUsers(async (users, nowMs) => {
+      const wanted = { ...optionsAt(nowMs), accessKey, secretKey };
+      if (!owner.startsWith("ldap=")) return await users.addServiceAccount(owner, wanted);
+      const { addKeyOfPerson } = await import("../../../frontends/iam/ldap/administration.ts");
+      return await addKeyOfPerson(users, await directoryOf(this.ldap), owner, wanted);
+    });
     await printPolicyWarnings(output, options.policy);
     output.notice(`the service account ${credentials.accessKey} of ${owner} is added`);
     printCredentials(output, credentials, secretKey === undefined);
@@ -315,7 +366,7 @@ export const USER_COMMANDS: CommandGroup = {
     { name: "user rm", summary: "remove a user or a service account", command: UserRmCommand },
     { name: "user disable", summary: "disable a user or a service account", command: UserDisableCommand },
     { name: "user enable", summary: "enable a user or a service account", command: UserEnableCommand },
-    { name: "user revoke", summary: "end OpenID Connect sessions", command: UserRevokeCommand },
+    { name: "user revoke", summary: "end OpenID Connect or LDAP sessions", command: UserRevokeCommand },
     { name: "user secret", summary: "replace a secret key", command: UserSecretKeyCommand },
     { name: "user key", summary: "create or change a service account", command: UserKeyCommand },
     ...PERMISSION_SUBCOMMANDS,
@@ -325,6 +376,7 @@ export const USER_COMMANDS: CommandGroup = {
       summary: "explain whether a user may do something",
       command: UserCanCommand,
     },
+    { name: "user ldap", summary: "test the LDAP directory, and look a name up", command: UserLdapCommand },
     ...TRANSFER_SUBCOMMANDS,
   ],
 };

@@ -10,6 +10,7 @@ import { grantsIn, NO_ACCESS, withGrant } from "../../iam/grants/statements.ts";
 import { grantOfPolicy, removeIfUnused } from "../../iam/grants/stored.ts";
 import { type Owner, requireVisible, updateAs } from "../../iam/service-accounts.ts";
 import * as changes from "../../iam/users/changes.ts";
+import { type AnyHolder, attachTo } from "../../iam/users/holders.ts";
 import { isSamePolicy, policyNamed } from "../../iam/users/named-policies.ts";
 import type { ConsoleRequest } from "../requests/call.ts";
 import { changedMeanwhile, fieldError, fingerprintOf, type SentFields } from "../requests/fields.ts";
@@ -56,7 +57,7 @@ export function setGrant(holder: changes.Holder, { path, level }: WantedGrant): 
   };
 }
 
-export function attachGrant(holder: changes.Holder, { path, level }: FolderGrant): changes.Change {
+export function attachGrant(holder: AnyHolder, { path, level }: FolderGrant): changes.Change {
   return (before, context) => {
     const text = withGrant("", path, level);
     const base = `${level}${path}`
@@ -66,7 +67,7 @@ export function attachGrant(holder: changes.Holder, { path, level }: FolderGrant
     let name = base;
     for (let count = 2; !isSamePolicy(policyNamed(before, name)?.text ?? text, text); count++)
       name = count <= NAMESAKES_MAX ? `${base}-${count}` : `${base}-${fingerprintOf(`${count}${path}`)}`;
-    return changes.inOrder(changes.putPolicy(name, text), changes.attachPolicies(holder, [name]))(before, context);
+    return changes.inOrder(changes.putPolicy(name, text), attachTo(holder, [name]))(before, context);
   };
 }
 

@@ -1,9 +1,11 @@
 /** The web console's API calls for service accounts. `owner` names a user that may see and change only its own. */
 import { parseDuration } from "../../../core/base/units.ts";
 import { drawKey } from "../../iam/keys/open-keys.ts";
+import { enrolling, personCalled } from "../../iam/ldap/typed-names.ts";
 import { addAs, type Owner, removeAs, updateAs } from "../../iam/service-accounts.ts";
 import { readUsers } from "../../iam/users/administration.ts";
 import * as changes from "../../iam/users/changes.ts";
+import { isPersonName } from "../../iam/users/ldap-people.ts";
 import { listingOf } from "../../iam/users/listing.ts";
 import { text } from "../buckets/query.ts";
 import type { ServiceAccountSummary, UserCredentials } from "../models/admin-model.ts";
@@ -31,7 +33,7 @@ export async function createServiceAccount(request: ConsoleRequest, owner: Owner
   const grant = hasPath ? await wantedGrant(request, sent) : undefined;
   if (grant !== undefined) await requireReachedBy(request, user, grant.path);
   const limit = grant !== undefined && setGrantOfKey(owner, accessKey, grant);
-  await changeUsers(request, FIELDS, add, limit);
+  await changeUsers(request, FIELDS, owner === undefined && (await enrolmentOf(request, user)), add, limit);
   return { accessKey, secretKey };
 }
 
@@ -44,6 +46,12 @@ export async function changeServiceAccount(request: ConsoleRequest, owner: Owner
 export async function removeServiceAccount(request: ConsoleRequest, owner: Owner): Promise<object> {
   const accessKey = text(request.query, "accessKey");
   return await changeUsers(request, {}, removeAs(owner, accessKey));
+}
+
+/** A manager can give a key to a person of the directory who has never signed in. */
+async function enrolmentOf({ client, runtime, authority }: ConsoleRequest, user: string): Promise<changes.Change | false> {
+  if (!isPersonName(user)) return false;
+  return enrolling(await personCalled(await readUsers(client, runtime), authority?.callers.ldap?.directory, user));
 }
 
 function userIn({ query }: ConsoleRequest, owner: Owner): string {

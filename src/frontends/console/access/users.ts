@@ -6,6 +6,7 @@ import { bucketOf } from "../../buckets/bucket-name.ts";
 import { readUsers, UserAdministration } from "../../iam/users/administration.ts";
 import * as changes from "../../iam/users/changes.ts";
 import { describeDifferences } from "../../iam/users/differences.ts";
+import { endSessionsOf, isPersonName } from "../../iam/users/ldap-people.ts";
 import { listingOf } from "../../iam/users/listing.ts";
 import { policyNamed } from "../../iam/users/named-policies.ts";
 import { revokedName, revokeSessions } from "../../iam/users/sign-ins.ts";
@@ -41,9 +42,9 @@ export async function listSignIns({ client, runtime }: ConsoleRequest): Promise<
   return await new UserAdministration(client, runtime).signIns();
 }
 
-/** `name` is PROVIDER or PROVIDER=SUBJECT. */
+/** `name` is PROVIDER, PROVIDER=SUBJECT or ldap=NAME. */
 export async function endSessions(request: ConsoleRequest, name: string): Promise<object> {
-  return await changeUsers(request, {}, revokeSessions(revokedName(name)));
+  return await changeUsers(request, {}, isPersonName(name) ? endSessionsOf(name) : revokeSessions(revokedName(name)));
 }
 
 export async function createUser(request: ConsoleRequest, name: string): Promise<UserCredentials> {
@@ -156,7 +157,7 @@ export async function removePolicy(request: ConsoleRequest, name: string): Promi
   return await changeUsers(request, {}, changes.removePolicy(name));
 }
 
-export async function can({ client, runtime, query, buckets }: ConsoleRequest): Promise<AccessDecision> {
+export async function can({ client, runtime, query, buckets, authority }: ConsoleRequest): Promise<AccessDecision> {
   const [accessKey, action] = [text(query, "accessKey"), text(query, "action")];
   const conditions = {
     delimiter: query.get("delimiter") || undefined,
@@ -165,7 +166,8 @@ export async function can({ client, runtime, query, buckets }: ConsoleRequest): 
   };
   const resource = query.get("resource")?.trim() ?? "";
   try {
-    const decision = await explainAccess(client, runtime, { accessKey, action, resource, ...conditions });
+    const question = { accessKey, action, resource, ...conditions };
+    const decision = await explainAccess(client, runtime, question, authority?.callers.ldap?.directory);
     const bucket = bucketOf(typedFolder(resource));
     if (bucket === undefined || (await buckets.list()).some(({ name }) => name === bucket)) return decision;
     return { ...decision, reason: `${decision.reason} There is no bucket called ${JSON.stringify(bucket)}.` };

@@ -16,8 +16,12 @@ export type Severity = "note" | "warning" | "critical";
 export interface Session {
   /** The access key with which the browser has signed in, or PROVIDER=SUBJECT. Absent if this console has no sign-in form. */
   readonly user?: string;
-  /** Present only after a sign-in with an identity provider. */
+  /** Present only after a sign-in with an identity provider or the LDAP directory. */
   readonly displayName?: string;
+  /** Whether the caller is a person of the directory who has signed in with a password. */
+  readonly isOfDirectory?: boolean;
+  /** Whether the gateway beside this console has a directory. */
+  readonly hasDirectory?: boolean;
   /** An operator has a token or the root key, and sees the cluster. Everybody else is a user or a service account. */
   readonly isOperator: boolean;
   /** Whether the caller may manage users. Operators may. */
@@ -28,7 +32,13 @@ export interface Session {
   readonly mayCreateBuckets: boolean;
 }
 
-/** An entry in the answer to `GET /api/sign-in-providers`. */
+/** The answer to `GET /api/sign-in-methods`. */
+export interface SignInMethods {
+  readonly providers: readonly SignInProvider[];
+  /** Whether the form also takes the names and passwords of an LDAP directory. */
+  readonly hasDirectory: boolean;
+}
+
 export interface SignInProvider {
   readonly name: string;
   readonly displayName: string;

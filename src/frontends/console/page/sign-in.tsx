@@ -2,7 +2,7 @@
 
 import { type ComponentChildren, render } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import type { SignInProvider } from "../models/model.ts";
+import type { SignInMethods, SignInProvider } from "../models/model.ts";
 import { Confirmation } from "./common/dialog.tsx";
 import { Logo } from "./common/icons.tsx";
 import { ask, askOnce, reasonOf, useAnswer } from "./common/server.ts";
@@ -29,8 +29,9 @@ export function showSignIn(app: HTMLElement, onSignedIn: () => void, refusal: Si
 
 function SignInForm({ onSignedIn, refusal }: { readonly onSignedIn: () => void; readonly refusal: SignOnFailure | undefined }) {
   const [failure, fail] = useState("");
-  const { answer: providers } = useAnswer("providers", () => askOnce<readonly SignInProvider[]>("sign-in-providers"));
-  const hasProviders = providers !== undefined && providers.length > 0;
+  const { answer } = useAnswer("methods", () => askOnce<SignInMethods>("sign-in-methods"));
+  const { providers = [], hasDirectory = false } = answer ?? {};
+  const hasProviders = providers.length > 0;
   const first = useRef<HTMLInputElement>(null);
   useLayoutEffect(() => first.current?.focus(), []);
   const signIn = (form: HTMLFormElement): void => {
@@ -49,13 +50,16 @@ function SignInForm({ onSignedIn, refusal }: { readonly onSignedIn: () => void; 
         <Logo />
         <h1>Sign in to qdfs</h1>
         {hasProviders && <ProviderButtons providers={providers} refusal={refusal} />}
-        <p class="soft">{hasProviders ? "Or use" : "Use"} your own access key, or the root key.</p>
+        <p class="soft">
+          {hasProviders ? "Or use" : "Use"}{" "}
+          {hasDirectory ? "your company login, or an access key." : "your own access key, or the root key."}
+        </p>
         <label>
-          Access key
+          {hasDirectory ? "Name or access key" : "Access key"}
           <input name="accessKey" autocomplete="username" autocapitalize="off" spellcheck={false} required ref={first} />
         </label>
         <label>
-          Secret key
+          {hasDirectory ? "Password or secret key" : "Secret key"}
           <input name="secretKey" type="password" autocomplete="current-password" required />
         </label>
         <button type="submit" class={hasProviders ? undefined : "main"}>

@@ -25,12 +25,13 @@ export interface OwnGateway extends AccessKey {
   readonly region: string;
   /** When the key expires, if it is that of a service account. Undefined or 0: never. */
   readonly expiresAtMs?: number | undefined;
-  /** Set if the caller has signed in through an identity provider. It has no key then, and `accessKey` is its name. */
+  /** Set if the caller has signed in through an identity provider or LDAP. It has no key then, and `accessKey` is its name. */
   readonly providerSession?: ProviderSession | undefined;
 }
 
 export interface ProviderSession {
   readonly displayName: string;
+  readonly isOfDirectory?: true;
   /** No temporary key lasts beyond this time, whatever lifetime is asked for. */
   readonly untilMsMax: number;
   temporaryKey(lifetimeMs: number): Promise<TemporaryKey>;
@@ -68,6 +69,8 @@ export interface Rights {
 export interface UncheckedRequest {
   readonly runtime: Runtime;
   readonly gateway: OwnGateway | undefined;
+  /** Set if that gateway has an LDAP directory. */
+  readonly hasDirectory?: true | undefined;
   readonly rights: Rights;
   /** For the access log and the audit log. Undefined: nothing is logged. */
   readonly record?: RequestRecord | undefined;

@@ -42,9 +42,21 @@ const PARAMETERS: ReadonlyMap<string, readonly string[]> = new Map([
 ]);
 
 /** The fields of forms that are logged. None of them can hold a secret. */
-const FIELDS = ["text", "policy", "status", "ttl", "path", "level", "keep", "mode", "period", "unit", "group"].concat(
-  ["policy", "group", "user"].flatMap((kind) => [`add-${kind}`, `remove-${kind}`]),
-);
+const FIELDS = [
+  "text",
+  "policy",
+  "status",
+  "ttl",
+  "path",
+  "level",
+  "keep",
+  "mode",
+  "period",
+  "unit",
+  "group",
+  "kind",
+  "holder",
+].concat(["policy", "group", "user"].flatMap((kind) => [`add-${kind}`, `remove-${kind}`]));
 
 export function changeOf(call: string, query: URLSearchParams): Pick<RequestRecord, "s3Operation" | "value"> {
   const ofOptions =

@@ -1,6 +1,7 @@
 /**
  * Signs browsers in to the web console of `qdfs up --host`, which others can reach: with the root key, with the key of a user or
- * a service account, or through an identity provider (code-flow.ts), whose cookies SingleSignOn makes and checks.
+ * a service account, with a name and a password of the LDAP directory, or through an identity provider (code-flow.ts). LdapSignOn
+ * and SingleSignOn make and check the cookies of the last two.
  *
  * The session of a key is a cookie that is signed with its secret. So every machine of a cluster accepts it without shared
  * state, and it ends when the key is changed, disabled or removed.
@@ -17,13 +18,15 @@ import { signingTimeMs } from "../../../core/cluster/time/running-time.ts";
 import { userAuthor } from "../../../core/cluster/user-authors.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import type { Arrival } from "../../iam/condition-values.ts";
+import { LDAP_TOKEN_PREFIX } from "../../iam/ldap/session-token.ts";
 import { SESSION_TOKEN_PREFIX, type SignIn } from "../../iam/oidc/session-token.ts";
 import { SignInLimit } from "../../iam/sign-in-limit.ts";
-import type { KnownUser } from "../../iam/user-directory.ts";
+import type { KnownUser, UserDirectory } from "../../iam/user-directory.ts";
 import type { GatewayAuthority } from "../../s3/gateway/gateway.ts";
 import type { RequestRecord } from "../../s3/log/request-record.ts";
 import { parseRequest } from "../../s3-protocol/request.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
+import type { SignInMethods, TemporaryKey } from "../models/model.ts";
 import type { OwnGateway, ProviderSession } from "../requests/call.ts";
 import { checkOrigin } from "./access.ts";
 import { CodeFlow, FLOW_MS, type Redirect } from "./code-flow.ts";
@@ -50,8 +53,8 @@ interface Holder {
 interface Verified extends Holder {
   readonly accessKey: string;
   readonly id: string;
-  /** Only the session of a provider has this. Its `accessKey` is the name of its subject, and it has no secret. */
-  readonly signIn?: SignIn;
+  /** Only the session of a provider or the directory has this. Its `accessKey` is the person's name, and it has no secret. */
+  readonly providerSession?: ProviderSession;
 }
 
 export class SharedSignIn {
@@ -85,7 +88,10 @@ export class SharedSignIn {
     record?: RequestRecord,
   ): Promise<Response | undefined> {
     const call = `${request.method} ${new URL(request.url).pathname}`;
-    if (call === "GET /api/sign-in-providers") return withCookies(this.#codeFlow.buttons);
+    if (call === "GET /api/sign-in-methods") {
+      const hasDirectory = this.#authority.callers.ldap !== undefined;
+      return withCookies({ providers: this.#codeFlow.buttons, hasDirectory } satisfies SignInMethods);
+    }
     if (!SIGNING_CALL.test(call)) return undefined;
     checkOrigin(request);
     // Without a path, browsers send a cookie only to the directory of this call, under whatever sub-path a proxy serves it.
@@ -98,8 +104,7 @@ export class SharedSignIn {
     if (call === "POST /api/sign-in-start")
       return redirect(await this.#codeFlow.start(form, request.headers.get("origin")).catch(rethrowWithSummary));
     const arrival = this.arrivalOf(request, address);
-    if (!form.has("state"))
-      return withCookies({}, cookie(await this.#signInWithKey(form, arrival.address, record), SIGNED_IN_MS));
+    if (!form.has("state")) return withCookies({}, cookie(await this.#signInWithForm(form, arrival, record), SIGNED_IN_MS));
     const signIn = await this.#codeFlow.finish(form, sessionOf(request, FLOW_COOKIE), arrival).catch(rethrowWithSummary);
     if ("url" in signIn) return redirect(signIn);
     recordSubject(record, signIn);
@@ -117,7 +122,7 @@ export class SharedSignIn {
     const session = await this.#verify(cookie, record);
     this.#count(cookie, arrival.address, session !== undefined);
     if (session === undefined) throw notSignedIn();
-    const { accessKey, user, secret, signIn } = session;
+    const { accessKey, user, secret, providerSession } = session;
     if (user === undefined) return undefined;
     // That call checks the current secret key, which a stolen session could otherwise guess.
     if (new URL(request.url).pathname === "/api/own-secret") this.#limit.attemptChange(accessKey);
@@ -138,36 +143,51 @@ export class SharedSignIn {
         accessKey,
         secretKey: secret,
         expiresAtMs: user.serviceAccount?.expiresAtMs,
-        providerSession: signIn && this.#providerSession(signIn),
+        providerSession,
       },
       current,
       findIn: (users, nowMs) =>
-        signIn === undefined ? users.get(accessKey, nowMs) : this.#authority.callers.sso.identifyCookie(cookie, users)?.caller,
+        providerSession === undefined ? users.get(accessKey, nowMs) : this.#ofCookie(cookie, users)?.user,
     });
   }
 
-  #providerSession(signIn: SignIn): ProviderSession {
-    const {
-      callers: { sso },
-      clock,
-    } = this.#authority;
-    return {
-      displayName: signIn.displayName ?? signIn.name,
-      untilMsMax: signIn.atMs + (sso.providerNamed(signIn.provider)?.config.sessionMsMax ?? 0),
-      temporaryKey: (lifetimeMs) => sso.credentialsFor(signIn, signingTimeMs(clock) + lifetimeMs),
-    };
-  }
-
-  async #signInWithKey(form: URLSearchParams, address: string, record?: RequestRecord): Promise<string> {
+  /** A key is tried first, so that the root key works while the directory is down. A person may have the name of a key. */
+  async #signInWithForm(form: URLSearchParams, arrival: Arrival, record?: RequestRecord): Promise<string> {
     const [accessKey, typed] = [form.get("accessKey")?.trim() ?? "", form.get("secretKey") ?? ""];
-    const takeBack = this.#limit.attempt(address, accessKey);
+    const takeBack = this.#limit.attempt(arrival.address, accessKey);
     const holder = await this.#holderOf(accessKey);
-    this.#recordKey(record, accessKey);
     // A pasted secret often has a space at its end, but a user's secret may also really have one.
     const matches = [typed, typed.trim()].map((one) => isSameSecret(one, holder?.secret ?? ""));
-    if (holder === undefined || !matches.includes(true))
-      throw new QdfsError("ACCESS_DENIED", "The access key or the secret key is wrong.");
+    const isOfKey = holder !== undefined && matches.includes(true);
+    const cookie = isOfKey
+      ? this.#cookieOfKey(accessKey, holder, record)
+      : await this.#cookieOfPerson(accessKey, typed, arrival, record).catch((error: unknown) => {
+          this.#recordKey(record, accessKey);
+          throw error;
+        });
     takeBack();
+    return cookie;
+  }
+
+  /** The refusal is the same whether or not a key or a person has this name. */
+  async #cookieOfPerson(name: string, password: string, arrival: Arrival, record?: RequestRecord): Promise<string> {
+    const {
+      callers: { ldap },
+      clock,
+    } = this.#authority;
+    if (ldap === undefined) throw new QdfsError("ACCESS_DENIED", "The access key or the secret key is wrong.");
+    const untilMs = Math.floor(signingTimeMs(clock)) + SIGNED_IN_MS;
+    const signIn = await ldap.signIn({ name, password, untilMs }, arrival).catch((error: unknown) => {
+      throw error instanceof S3Error && error.code === "InvalidParameterValue"
+        ? new QdfsError("ACCESS_DENIED", error.message)
+        : error;
+    });
+    recordSubject(record, signIn);
+    return await ldap.cookieFor(signIn);
+  }
+
+  #cookieOfKey(accessKey: string, holder: Holder, record?: RequestRecord): string {
+    this.#recordKey(record, accessKey);
     if (record !== undefined) record.who = this.#nameOf(holder);
     const { clock, random } = this.#runtime;
     const untilMs = Math.floor(clock.wallMs()) + SIGNED_IN_MS;
@@ -201,7 +221,8 @@ export class SharedSignIn {
   }
 
   async #verify(cookie: string, record?: RequestRecord): Promise<Verified | undefined> {
-    if (cookie.startsWith(SESSION_TOKEN_PREFIX)) return await this.#verifyOfProvider(cookie, record);
+    if (cookie.startsWith(SESSION_TOKEN_PREFIX) || cookie.startsWith(LDAP_TOKEN_PREFIX))
+      return await this.#verifyOfProvider(cookie, record);
     const [, claims, encodedKey = "", untilMs, id = "", signature = ""] = SESSION.exec(cookie) ?? [];
     if (claims === undefined || this.#runtime.clock.wallMs() >= Number(untilMs) || this.#signedOut.get(id)) return undefined;
     const accessKey = Buffer.from(encodedKey, "base64url").toString();
@@ -213,12 +234,46 @@ export class SharedSignIn {
   }
 
   async #verifyOfProvider(cookie: string, record?: RequestRecord): Promise<Verified | undefined> {
-    const { callers } = this.#authority;
-    const identity = callers.sso.identifyCookie(cookie, await callers.usersOfCurrentAccount());
-    if (identity === undefined || this.#signedOut.get(identity.signIn.id)) return undefined;
-    const { caller: user, signIn } = identity;
-    recordSubject(record, signIn);
-    return { user, secret: "", accessKey: signIn.name, id: signIn.id, signIn };
+    const session = this.#ofCookie(cookie, await this.#authority.callers.usersOfCurrentAccount());
+    if (session === undefined || this.#signedOut.get(session.id)) return undefined;
+    recordSubject(record, { name: session.accessKey, displayName: session.user?.displayName });
+    return session;
+  }
+
+  /** The session of a provider or the directory. */
+  #ofCookie(cookie: string, users: UserDirectory): Verified | undefined {
+    const {
+      callers: { sso, ldap },
+      clock,
+    } = this.#authority;
+    const verified = (
+      user: KnownUser,
+      { id, atMs }: Pick<SignIn, "id" | "atMs">,
+      sessionMsMax: number,
+      credentials: (untilMs: number) => Promise<TemporaryKey>,
+    ): Verified => ({
+      user,
+      secret: "",
+      accessKey: user.name,
+      id,
+      providerSession: {
+        displayName: user.displayName ?? user.name,
+        ...(user.person && { isOfDirectory: true }),
+        untilMsMax: atMs + sessionMsMax,
+        temporaryKey: (lifetimeMs) => credentials(signingTimeMs(clock) + lifetimeMs),
+      },
+    });
+    if (cookie.startsWith(LDAP_TOKEN_PREFIX)) {
+      const found = ldap?.identifyCookie(cookie, users);
+      return (
+        ldap &&
+        found &&
+        verified(found.caller, found.signIn, ldap.config.sessionMsMax, (untilMs) => ldap.credentialsFor(found.signIn, untilMs))
+      );
+    }
+    const found = sso.identifyCookie(cookie, users);
+    const sessionMsMax = (found && sso.providerNamed(found.signIn.provider)?.config.sessionMsMax) ?? 0;
+    return found && verified(found.caller, found.signIn, sessionMsMax, (untilMs) => sso.credentialsFor(found.signIn, untilMs));
   }
 
   #recordKey(record: RequestRecord | undefined, accessKey: string): void {
@@ -255,7 +310,7 @@ function withCookies(answer: object, ...cookies: readonly string[]): Response {
   return Response.json(answer, { headers });
 }
 
-function recordSubject(record: RequestRecord | undefined, { name, displayName }: SignIn): void {
+function recordSubject(record: RequestRecord | undefined, { name, displayName }: Pick<SignIn, "name" | "displayName">): void {
   if (record !== undefined) Object.assign(record, { who: userAuthor(name), displayName });
 }
 

@@ -209,8 +209,9 @@ export class SignedInUser implements Principal {
       const after = change(users, context);
       if (!this.rights.isManager) return after;
       const next = this.#parts.findIn(new UserDirectory(after), context.nowMs);
-      // Whoever ends its own session of a provider can sign in again.
-      if (next === undefined ? current.provider !== undefined : isManager(this.#contextOf(next))) return after;
+      // Whoever ends its own session of a provider or the directory can sign in again.
+      const canReturn = current.provider !== undefined || (current.person !== undefined && current.serviceAccount === undefined);
+      if (next === undefined ? canReturn : isManager(this.#contextOf(next))) return after;
       throw new QdfsError("WRONG_STATE", LOCKS_OUT);
     };
   }

@@ -11,6 +11,7 @@ import { isManager } from "../managing.ts";
 import type { Statement } from "../policy/parse.ts";
 import { UNKNOWN_REACH } from "../reach/places.ts";
 import { statementsOf } from "../user-directory.ts";
+import { LDAP } from "../users/ldap-people.ts";
 import { isFromMinio } from "../users/model.ts";
 import { policyNamed } from "../users/named-policies.ts";
 import { Findings } from "./findings.ts";
@@ -143,15 +144,15 @@ class Comparison {
    */
   #doubtProvider({ who, old, now }: Peers): void {
     const provider = old?.caller?.kind === "user" ? old.caller.provider : undefined;
-    if (!this.#after.state.users.oidc?.providers.some(({ name }) => name === provider)) return;
+    if (provider !== LDAP && !this.#after.state.users.oidc?.providers.some(({ name }) => name === provider)) return;
     const [had, has] = [writtenStatements(this.#before.state, old), writtenStatements(this.#after.state, now)];
-    const usedClaims = [...had.keys()].some((text) => /jwt:|aws:user/i.test(text));
+    const usedClaims = [...had.keys()].some((text) => /jwt:|ldap:|aws:user/i.test(text));
     const doubts = [
       ...[...had].filter(([text, { effect }]) => effect === "Deny" && !has.has(text)),
       ...[...has].filter(([text, { effect }]) => effect === "Allow" && usedClaims && !had.has(text)),
     ];
     for (const [text, statement] of doubts)
-      for (const bucket of /jwt:/i.test(text) ? this.#buckets.keys() : this.#after.bucketsNamedBy(statement))
+      for (const bucket of /jwt:|ldap:/i.test(text) ? this.#buckets.keys() : this.#after.bucketsNamedBy(statement))
         if (this.#buckets.has(bucket)) this.#gains.add(who, bucket, { reach: abilitiesNamedBy(statement), isCertain: false });
   }
 

@@ -11,9 +11,12 @@ import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
 import type { EndGrants } from "../../buckets/buckets.ts";
 import { claimOf, provisionRegister, standingOf } from "../../buckets/provision-record.ts";
 import { keptVersions } from "../../buckets/versions.ts";
+import { dnKey } from "../policy/dn.ts";
 import { readSnapshot } from "../users/account.ts";
 import { UserAdministration } from "../users/administration.ts";
 import * as changes from "../users/changes.ts";
+import { type AnyHolder, detachFrom } from "../users/holders.ts";
+import { ldapMappings } from "../users/ldap-mappings.ts";
 import type { Users } from "../users/model.ts";
 import type { UsersRuntime } from "../users/register.ts";
 import { grantsIn, NO_ACCESS, withGrant } from "./statements.ts";
@@ -86,6 +89,20 @@ async function usersIfAllowed(client: Client, runtime: UsersRuntime): Promise<Us
   }
 }
 
+/** `kind` and `name` are those of the holder's table in a provisioning file. */
+function holdersIn(all: Users): readonly { holder: AnyHolder; kind: string; name: string; policies: readonly string[] }[] {
+  return [
+    ...[...all.users.values()].map(({ name, policies }) => ({ holder: { user: name }, kind: "users", name, policies })),
+    ...[...all.groups.values()].map(({ name, policies }) => ({ holder: { group: name }, kind: "groups", name, policies })),
+    ...ldapMappings(all).map(({ kind, dn, policies }) => ({
+      holder: { kind, dn },
+      kind: `ldap-${kind}s`,
+      name: dnKey(dn),
+      policies,
+    })),
+  ];
+}
+
 /** Grants that were stored after `untilMs` stay. */
 function stepsFor(all: Users, bucket: string, isDeclared: IsDeclared, untilMs: number): readonly changes.Change[] {
   const isInBucket = ({ path }: { readonly path: string }): boolean => path.startsWith(`/${bucket}/`);
@@ -93,18 +110,17 @@ function stepsFor(all: Users, bucket: string, isDeclared: IsDeclared, untilMs: n
   const isDue = (policy: string): boolean => (all.policies.get(policy)?.updatedAtMs ?? 0) <= untilMs;
   const steps: changes.Change[] = [];
   const detached = new Set<string>();
-  for (const kind of ["users", "groups"] as const)
-    for (const { name, policies } of all[kind].values()) {
-      const held = policies.flatMap((policy) => grants.get(policy) ?? []);
-      const ended = policies.filter((policy) => {
-        const grant = grants.get(policy);
-        return (
-          grant && isInBucket(grant) && isDue(policy) && !isDeclared(kind, name, grant.level, grantsAsStated(held, grant.level))
-        );
-      });
-      if (ended.length > 0) steps.push(changes.detachPolicies(kind === "users" ? { user: name } : { group: name }, ended));
-      for (const policy of ended) detached.add(policy);
-    }
+  for (const { holder, kind, name, policies } of holdersIn(all)) {
+    const held = policies.flatMap((policy) => grants.get(policy) ?? []);
+    const ended = policies.filter((policy) => {
+      const grant = grants.get(policy);
+      return (
+        grant && isInBucket(grant) && isDue(policy) && !isDeclared(kind, name, grant.level, grantsAsStated(held, grant.level))
+      );
+    });
+    if (ended.length > 0) steps.push(detachFrom(holder, ended));
+    for (const policy of ended) detached.add(policy);
+  }
   for (const { accessKey, policy = "", updatedAtMs } of all.serviceAccounts.values()) {
     const ended = grantsIn(policy).filter(isInBucket);
     if (ended.length === 0 || updatedAtMs > untilMs || isDeclared("service-accounts", accessKey, "policy", JSON.parse(policy)))

@@ -9,13 +9,18 @@ import type { Runtime } from "../../../core/ports.ts";
 import { Authorizer } from "../../iam/authorize.ts";
 import { contextFor } from "../../iam/condition-values.ts";
 import { allowsEarlierUser } from "../../iam/ended-allows.ts";
+import type { Directory } from "../../iam/ldap/directory.ts";
+import { personCalled } from "../../iam/ldap/typed-names.ts";
 import { listedKeys } from "../../iam/listed-keys.ts";
 import type { RequiredPermission } from "../../iam/needs.ts";
 import { Owners } from "../../iam/owners.ts";
 import { ACTIONS, isOfObjects } from "../../iam/policy/actions.ts";
 import { isSubjectOf } from "../../iam/provider-roles.ts";
-import { UserDirectory } from "../../iam/user-directory.ts";
+import { type KnownUser, UserDirectory } from "../../iam/user-directory.ts";
 import { readUsers } from "../../iam/users/administration.ts";
+import { mappingsFor } from "../../iam/users/ldap-mappings.ts";
+import { isPersonName, personName } from "../../iam/users/ldap-people.ts";
+import { type Person, SUSPENSION_REASONS, type Users } from "../../iam/users/model.ts";
 import { resolveKey } from "./resolve-keys.ts";
 
 const EARLIER_USER = " The policy of the bucket names an earlier user with this name. Store it again to apply it to this one.";
@@ -30,23 +35,24 @@ export class QuestionError extends QdfsError {
   }
 }
 
-/** @throws QdfsError BAD_USAGE, NOT_FOUND; ACCESS_DENIED: the client is not an admin */
-export async function explainAccess(client: Client, runtime: Runtime, question: AccessQuestion): Promise<AccessDecision> {
+/**
+ * Without `directory`, only those people can be explained who have a key or a recent session.
+ * @throws QdfsError BAD_USAGE, NOT_FOUND; ACCESS_DENIED: the client is not an admin
+ */
+export async function explainAccess(
+  client: Client,
+  runtime: Runtime,
+  question: AccessQuestion,
+  directory?: Directory,
+): Promise<AccessDecision> {
   const { accessKey, sourceIp = "0.0.0.0", tls = false, delimiter } = question;
   if (isIP(sourceIp) === 0) throw new QuestionError("sourceIp", `${JSON.stringify(sourceIp)} is not an IP address`);
   const { need: asked, prefix } = permissionOf(question);
   if (delimiter && !asked.action.startsWith("ListBucket"))
     throw new QuestionError("delimiter", `${asked.action} is not a listing, so it has no delimiter`);
-  const users = await readUsers(client, runtime);
-  if (isSubjectOf(users, accessKey)) {
-    const why = "depend on its token, which is not stored. `qdfs bucket access` shows what each token can select";
-    throw new QuestionError("accessKey", `the rights of ${JSON.stringify(accessKey)} ${why}`);
-  }
-  if (!users.users.has(accessKey) && !users.serviceAccounts.has(accessKey))
-    throw new QuestionError("accessKey", `there is no user or service account called ${JSON.stringify(accessKey)}`, "NOT_FOUND");
   const nowMs = runtime.clock.wallMs();
-  const caller = new UserDirectory(users).get(accessKey, nowMs);
-  if (caller === undefined) return { isAllowed: false, reason: `${accessKey} or its user is disabled, or it has expired.` };
+  const caller = await callerCalled(await readUsers(client, runtime), directory, accessKey, nowMs);
+  if (typeof caller === "string") return { isAllowed: false, reason: caller };
   const { keys } = await listedKeys(client, runtime);
   if (keys.hasKeyNamed(caller.name) || keys.get(accessKey) !== undefined)
     return { isAllowed: false, reason: `Gateways refuse ${accessKey}, because an S3 key has the same name.` };
@@ -63,6 +69,41 @@ export async function explainAccess(client: Client, runtime: Runtime, question: 
   const shortened = need.key === asked.key ? "" : ` The bucket drops leading slashes, so the key is ${JSON.stringify(need.key)}.`;
   const reason = `${title} ${verb} s3:${need.action}.${remark}${shortened}`;
   return { isAllowed: grantor !== undefined, reason, ...(statement && { statement: statement.source }) };
+}
+
+/** Returns a sentence instead if gateways refuse all requests of the caller. */
+async function callerCalled(
+  users: Users,
+  directory: Directory | undefined,
+  name: string,
+  nowMs: number,
+): Promise<KnownUser | string> {
+  const known = new UserDirectory(users);
+  const refused = `${name} or its user is disabled, or it has expired.`;
+  const suspended = ({ suspension }: Person): string | undefined =>
+    suspension && `${name} is suspended, because ${SUSPENSION_REASONS[suspension]}.`;
+  const account = users.serviceAccounts.get(name);
+  if (users.users.has(name) || account !== undefined) {
+    const owner = account && users.ldap?.people.get(account.user);
+    return known.get(name, nowMs) ?? (owner && suspended(owner)) ?? refused;
+  }
+  if (isSubjectOf(users, name)) {
+    const why = "depend on its token, which is not stored. `qdfs bucket access` shows what each token can select";
+    throw new QuestionError("accessKey", `the rights of ${JSON.stringify(name)} ${why}`);
+  }
+  if (!isPersonName(name)) {
+    const advice = (directory ?? users.ldap) === undefined ? "" : `. For a person of the directory, write ${personName(name)}`;
+    throw new QuestionError(
+      "accessKey",
+      `there is no user or service account called ${JSON.stringify(name)}${advice}`,
+      "NOT_FOUND",
+    );
+  }
+  const person = await personCalled(users, directory, name);
+  const caller = known.ofPerson(person);
+  if (caller === undefined) return suspended(person) ?? refused;
+  const hasNoAccess = mappingsFor(users, person).length === 0 && !users.ldap?.people.has(person.name);
+  return hasNoAccess ? `${name} cannot sign in, because no policy is attached to this person or their groups.` : caller;
 }
 
 /** For a listing, what follows the bucket is the prefix. */

@@ -5,6 +5,7 @@ import type { AccessDecision, UserListing } from "../../models/admin-model.ts";
 import { Choice, type Fields, Form, Input } from "../common/form.tsx";
 import { State } from "../common/parts.tsx";
 import { ask } from "../common/server.ts";
+import { useSession } from "../common/session.ts";
 
 const COMMON_ACTIONS = [
   ...["GetObject", "PutObject", "DeleteObject", "GetObjectVersion", "DeleteObjectVersion"],
@@ -26,12 +27,13 @@ export function AccessCheck({ all, user }: { readonly all: UserListing; readonly
       }),
     );
   };
+  const hint = useSession().hasDirectory && "For a person of the directory, write ldap=NAME.";
   const keys = [...all.users.map(({ name }) => name), ...all.serviceAccounts.map(({ accessKey }) => accessKey)];
   return (
     <>
       <p class="soft">The check considers the policies of the user, its groups and the bucket, and public access.</p>
       <Form action="Check" onSubmit={check} onInput={() => show(undefined)}>
-        <Input label="User or service account" name="accessKey" first={user} isRequired suggestions={keys} />
+        <Input label="User or service account" name="accessKey" first={user} isRequired suggestions={keys} hint={hint} />
         <Input
           label="S3 action"
           name="action"

@@ -14,7 +14,15 @@ import { useSecretDialog } from "./secret-dialog.tsx";
 import { LIFETIMES, ServiceAccounts } from "./service-accounts.tsx";
 
 export function KeysView() {
-  const { isOperator, isManager, mayManageOwnServiceAccounts, mayChangeOwnSecret, user = "", displayName } = useSession();
+  const {
+    isOperator,
+    isManager,
+    mayManageOwnServiceAccounts,
+    mayChangeOwnSecret,
+    user = "",
+    displayName,
+    isOfDirectory,
+  } = useSession();
   return (
     <>
       <header>
@@ -26,13 +34,13 @@ export function KeysView() {
       </header>
       {isOperator ? (
         <ClusterKeys />
-      ) : displayName !== undefined ? (
+      ) : displayName !== undefined && !isOfDirectory ? (
         <p>
           With single sign-on, you get temporary keys under <a href="#/connect">Connect</a>. For a program that needs a permanent
           key, {isManager ? <a href="#/users">add a user</a> : "ask an administrator to add a user"}.
         </p>
       ) : isManager || mayManageOwnServiceAccounts ? (
-        <ServiceAccounts user={user} />
+        <ServiceAccounts user={user} title={displayName} />
       ) : (
         <p>You may not create keys. Ask an administrator for one.</p>
       )}

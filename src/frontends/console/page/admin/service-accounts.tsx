@@ -22,8 +22,17 @@ export const LIFETIMES = [
   ["1y", "1 year"],
 ] as const;
 
+interface AccountsProps {
+  readonly user: string;
+  /** What the page calls the user. */
+  readonly title?: string | undefined;
+  readonly isOfRoot?: boolean;
+  /** Set if the user is a person whom the directory no longer admits. */
+  readonly isSuspended?: boolean;
+}
+
 /** Clients such as `mc` create the service accounts of the root key. They are shown only if there are any. */
-export function ServiceAccounts({ user, isOfRoot = false }: { readonly user: string; readonly isOfRoot?: boolean }) {
+export function ServiceAccounts({ user, title = user, isOfRoot = false, isSuspended = false }: AccountsProps) {
   const accounts = useAnswer(user, () => ask<readonly ServiceAccountSummary[]>("service-accounts", { user }));
   const { answer, failure, again } = accounts;
   const [edited, edit] = useState<Partial<ServiceAccountSummary>>();
@@ -52,7 +61,7 @@ export function ServiceAccounts({ user, isOfRoot = false }: { readonly user: str
     close(withWarning(`The service account ${accessKey} is deleted.`, changed));
   };
   if (isOfRoot && !answer?.length && failure === undefined) return notice;
-  const add = answer && !isOfRoot && (
+  const add = answer && !isOfRoot && !isSuspended && (
     <button type="button" aria-haspopup="dialog" onClick={() => open({})}>
       Add service account
     </button>
@@ -62,7 +71,7 @@ export function ServiceAccounts({ user, isOfRoot = false }: { readonly user: str
       <Loaded from={accounts}>
         {(all) =>
           all.length === 0 ? (
-            <p class="soft">A service account is a separate key for one program. It has at most the permissions of {user}.</p>
+            <p class="soft">A service account is a separate key for one program. It has at most the permissions of {title}.</p>
           ) : (
             <ul class="list">
               {all.map((account) => (
@@ -91,6 +100,7 @@ function OneAccount({ account, onEdit, onChange, onRemove }: AccountProps) {
   const { accessKey, name, description, isEnabled, needsSecret, expiresAtMs, policy } = account;
   const title = name || accessKey;
   const details = [
+    account.suspension && `Suspended, because ${account.suspension}`,
     !isEnabled && "Disabled",
     needsSecret && "Has no secret key",
     policy === undefined ? "Has all permissions of its user" : "Limited by its own policy",

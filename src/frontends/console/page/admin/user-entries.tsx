@@ -59,7 +59,7 @@ function Missing({ kind, name }: { readonly kind: Kind; readonly name: string })
   return <SummaryHeader list={LISTS[kind]} icon="user" name={`There is no ${kind} called ${name}.`} />;
 }
 
-function Chip({ kind, name }: { readonly kind: Kind; readonly name: string }) {
+export function Chip({ kind, name }: { readonly kind: Kind; readonly name: string }) {
   return (
     <a class="chip" href={entryRoute(kind, name)}>
       {name}
@@ -155,6 +155,11 @@ export function OnePolicy({ all, name, onChange }: EntryProps) {
   const chips = (kind: "user" | "group") =>
     holdersOf(all[`${kind}s`], name).map((one) => <Chip key={one} kind={kind} name={one} />);
   const [users, groups] = [chips("user"), chips("group")];
+  const entries = (policy.ldapHolders ?? []).map((dn) => (
+    <bdi class="dn" key={dn}>
+      {dn}
+    </bdi>
+  ));
   const save = async (fields: Fields): Promise<void> => {
     say("");
     await post("change-policy", { name, seen: updatedAtMs }, fields);
@@ -173,7 +178,7 @@ export function OnePolicy({ all, name, onChange }: EntryProps) {
           <Removal
             kind="policy"
             name={name}
-            obstacle={users.length + groups.length > 0 && "Remove it from its users and groups first."}
+            obstacle={users.length + groups.length + entries.length > 0 && "Remove it from its users and groups first."}
           >
             Its document is not kept.
           </Removal>
@@ -190,6 +195,11 @@ export function OnePolicy({ all, name, onChange }: EntryProps) {
         <Card heading="Attached to">
           <Setting label="Users" value={<Some items={users} max={users.length} />} />
           <Setting label="Groups" value={<Some items={groups} max={groups.length} />} />
+          {entries.length > 0 && (
+            <Setting label="Directory" value={<Some items={entries} max={20} />}>
+              <a href="#/users/directory">Edit</a>
+            </Setting>
+          )}
           <p class="soft">Attach the policy on the page of a user or a group.</p>
         </Card>
       </Cards>

@@ -10,9 +10,11 @@ import { Loaded } from "../common/loaded.tsx";
 import { useNotice } from "../common/notice.tsx";
 import { indented } from "../common/policy-text.ts";
 import { ask, post, useAnswer } from "../common/server.ts";
+import { useSession } from "../common/session.ts";
 import { DialogButton } from "../common/summary.tsx";
 import { GrantFields } from "../sharing/grants.tsx";
 import { AccessCheck } from "./access-check.tsx";
+import { DirectoryTab, OnePerson } from "./directory.tsx";
 import { SignIns } from "./people.tsx";
 import { useSecretDialog } from "./secret-dialog.tsx";
 import { type EntryProps, entryRoute, holdersOf, type Kind, OneGroup, OnePolicy, OneUser } from "./user-entries.tsx";
@@ -20,6 +22,7 @@ import { type EntryProps, entryRoute, holdersOf, type Kind, OneGroup, OnePolicy,
 const TABS = [
   ["", "Users"],
   ["groups", "Groups"],
+  ["directory", "Directory"],
   ["policies", "Policies"],
   ["check", "Check access"],
 ] as const;
@@ -28,6 +31,7 @@ const ENTRIES = new Map([
   ["user", OneUser],
   ["group", OneGroup],
   ["policy", OnePolicy],
+  ["person", OnePerson],
 ]);
 
 /** A cluster may have thousands of users. The filter finds the others. */
@@ -44,6 +48,8 @@ export function UsersView({ about }: { readonly about: string }) {
   // A dialog with a new secret must outlast a failure to read the list again.
   const known = users.answer ?? users.stale;
   const [notice] = useNotice(true);
+  // A console without a directory still shows what is stored about one.
+  const hasDirectory = useSession().hasDirectory || known?.policies.some(({ ldapHolders }) => ldapHolders !== undefined);
   const [tab = "", ...rest] = about.split("/");
   const Entry = ENTRIES.get(tab);
   if (Entry !== undefined)
@@ -58,7 +64,7 @@ export function UsersView({ about }: { readonly about: string }) {
           {known && tab === "policies" && <NewPolicy />}
         </div>
         <nav class="tabs" aria-label="Users and policies">
-          {TABS.map(([id, title]) => (
+          {TABS.filter(([id]) => id !== "directory" || hasDirectory).map(([id, title]) => (
             <a key={id} href={`#/users/${id}`} aria-current={id === tab ? "page" : undefined}>
               {title}
             </a>
@@ -72,6 +78,7 @@ export function UsersView({ about }: { readonly about: string }) {
             {tab === "" && <Users all={all} />}
             {tab === "" && <SignIns />}
             {tab === "groups" && <Groups all={all} />}
+            {tab === "directory" && <DirectoryTab all={all} />}
             {tab === "policies" && <Policies all={all} />}
             {tab === "check" && <AccessCheck all={all} />}
           </>
@@ -178,12 +185,17 @@ function Groups({ all }: Pick<ListProps, "all">) {
 }
 
 function Policies({ all }: Pick<ListProps, "all">) {
+  const isMapped = all.policies.some(({ ldapHolders }) => ldapHolders !== undefined);
   return (
     <Table
       kind="policy"
       rows={all.policies}
-      headings={["Users", "Groups"]}
-      cells={({ name }) => [someOf(holdersOf(all.users, name)), someOf(holdersOf(all.groups, name))]}
+      headings={["Users", "Groups", ...(isMapped ? ["Directory entries"] : [])]}
+      cells={({ name, ldapHolders = [] }) => [
+        someOf(holdersOf(all.users, name)),
+        someOf(holdersOf(all.groups, name)),
+        ...(isMapped ? [ldapHolders.length === 0 ? "none" : formatCount(ldapHolders.length)] : []),
+      ]}
       remark={({ isBuiltIn }) => isBuiltIn && "built in"}
     />
   );

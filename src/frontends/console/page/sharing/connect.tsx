@@ -32,11 +32,20 @@ export function ConnectView() {
 function TemporaryConnection() {
   const sharing = useSharing();
   const [key, show] = useState<TemporaryKey>();
+  const { mayManageOwnServiceAccounts } = useSession();
   return (
     <>
       <header>
         <h1>Connect</h1>
-        <p class="soft">A temporary key gives an S3 client your permissions. It keeps working after you sign out.</p>
+        <p class="soft">
+          A temporary key gives an S3 client your permissions. It keeps working after you sign out.
+          {mayManageOwnServiceAccounts && (
+            <>
+              {" "}
+              For a program that runs longer, <a href="#/keys">create a lasting key</a>.
+            </>
+          )}
+        </p>
       </header>
       <Loaded from={sharing}>
         {(known) => (

@@ -22,6 +22,11 @@ function titlesOf(row: ReachRow): readonly [name: string, about: string] {
 
 /** The provider's name is the same in many rows, so the title is what tells them apart: a person, or the value of a claim. */
 function providerTitlesOf({ name, match, loginName }: ReachRow): readonly [name: string, about: string] {
+  if (name === "ldap")
+    return match
+      ? [match.value, `${match.claim === "group" ? "Group" : "Person"} in the directory`]
+      : ["Everybody in the directory", "Who can sign in"];
+  if (name.startsWith("ldap=")) return [name, "Person in the directory"];
   if (name.includes("=")) {
     const about = [loginName ? name : "Single sign-on", ...(match ? [`with ${match.claim} “${match.value}”`] : [])];
     return [loginName ?? name, about.join(", ")];
