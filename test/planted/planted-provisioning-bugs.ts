@@ -14,6 +14,21 @@ export const PROVISIONING_BUGS: readonly UnitTestBug[] = [
       "after a failed one ends",
     ],
   ]),
+  ...disabledGuards("src/host/provisioning/dropped.ts", "test/cli/provisioning/directory.test.ts", [
+    ["a deleted table of an LDAP group keeps its access", '"ldap-groups": GRANTS', '"ldap-groups": []', "a deleted table ends"],
+  ]),
+  ...disabledGuards("src/frontends/iam/grants/ending.ts", "test/cli/provisioning/directory.test.ts", [
+    [
+      "the grant of an LDAP entry outlasts its bucket",
+      "...ldapMappings(all)",
+      "...ldapMappings(all).slice(0, 0)",
+      "deleting a bucket",
+    ],
+  ]),
+  ...disabledGuards("src/frontends/iam/ldap/typed-names.ts", "test/frontends/iam/ldap/typed-names.test.ts", [
+    ["a suspended person gets a key", "if (suspension !== undefined)", "if (false)", "gets a key"],
+    ["a key goes to whoever has the name now", "if (stored.name !== name)", "if (false)", "gets a key"],
+  ]),
   ...disabledGuards("src/frontends/iam/users/root-accounts.ts", "test/host/provisioning/root-accounts.test.ts", [
     ["a replaced root key keeps its service accounts", "{ isEnabled: false }", "{}", "another access key"],
     ["a revoked root key keeps its service accounts", "if (!isRoot) return", "if (true) return", "revoking the root key"],

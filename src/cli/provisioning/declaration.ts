@@ -9,6 +9,7 @@ import { parseKeep, parseQuota } from "../../frontends/buckets/bucket-options.ts
 import { isViewName, VIEW_NAME_RULE } from "../../frontends/buckets/view-name.ts";
 import { grantOfPath } from "../../frontends/iam/grants/stored.ts";
 import { allowsAnonymous } from "../../frontends/iam/policy/decide.ts";
+import { dnKey, normalDn } from "../../frontends/iam/policy/dn.ts";
 import { parsePolicy } from "../../frontends/iam/policy/parse.ts";
 import { isPublicRead } from "../../frontends/iam/policy/policies.ts";
 import { checkedSecret } from "../../frontends/iam/users/changes.ts";
@@ -25,7 +26,11 @@ import {
   type Entry,
   type HolderValues,
   indexOf,
+  isHolder,
+  isLdapKind,
   type Kind,
+  type LdapKind,
+  type LdapValues,
   NOUNS,
   type PolicyValue,
   type Values,
@@ -55,6 +60,19 @@ const SWITCHES: ReadonlyMap<string, boolean> = new Map(
 
 /** @throws QdfsError BAD_USAGE, LOCAL_FILE; each names the line */
 export function parseDeclaration(source: Source, surroundings: Surroundings): Declaration {
+  const writtenNames = new Map<string, string>();
+  const ldapEntry = <Of extends LdapKind>(kind: Of, fields: Fields, dn: string) => {
+    if (normalDn(dn) === undefined)
+      throw fields.place.mistake(
+        `the name must be a whole DN in quotes, as in [${kind}."cn=design,ou=groups,dc=example,dc=com"]`,
+      );
+    const name = dnKey(dn);
+    const earlier = writtenNames.get(`${kind} ${name}`);
+    if (earlier !== undefined)
+      throw fields.place.mistake(`this is the same DN as ${JSON.stringify(earlier)}. Join the two tables`);
+    writtenNames.set(`${kind} ${name}`, dn);
+    return { kind, name, values: rightsIn(fields) };
+  };
   const parsers: { readonly [Of in Kind]: (fields: Fields, name: string) => Entry<Of> } = {
     buckets: (fields, name) => ({ kind: "buckets", name, values: bucketIn(fields, name, surroundings) }),
     policies: (fields, name) => ({ kind: "policies", name, values: { policy: fields.get("policy", userPolicy) } }),
@@ -63,6 +81,8 @@ export function parseDeclaration(source: Source, surroundings: Surroundings): De
       return { kind: "users", name, values: { ...own, ...holderIn(fields) } };
     },
     groups: (fields, name) => ({ kind: "groups", name, values: { members: fields.get("members", names), ...holderIn(fields) } }),
+    "ldap-users": (fields, dn) => ldapEntry("ldap-users", fields, dn),
+    "ldap-groups": (fields, dn) => ldapEntry("ldap-groups", fields, dn),
     "service-accounts": (fields, name) => ({ kind: "service-accounts", name, values: serviceAccountIn(fields, surroundings) }),
   };
   const root = new Fields(source.root, new Place(source), "a provisioning file");
@@ -72,11 +92,15 @@ export function parseDeclaration(source: Source, surroundings: Surroundings): De
   const entries = tables.flatMap(([kind, all]) =>
     Object.entries(all).map(([name, given]): Entry => {
       const place = root.place.at(kind, name);
-      const fields = new Fields(table(given ?? {}, place), place, `a ${NOUNS[kind as Kind]}`);
+      const fields = new Fields(table(given ?? {}, place), place, `${isLdapKind(kind) ? "an" : "a"} ${NOUNS[kind as Kind]}`);
       if (isTable(given) && Object.hasOwn(given, "prune"))
         throw place.at("prune").mistake("prune belongs at the top of the file, before the first table");
       const absent = fields.get("absent", toggle) ?? false;
       if (absent && kind === "buckets") throw place.at("absent").mistake("a file never removes a bucket. Use `qdfs bucket rm`");
+      if (absent && isLdapKind(kind))
+        throw place
+          .at("absent")
+          .mistake("the directory decides who exists. To end the rights, set read, write and policies to []");
       // The other fields may stay in the file, although their secrets are gone.
       if (absent) return { kind: kind as Kind, name, values: { absent } };
       const entry = parsers[kind as Kind](fields, name);
@@ -84,10 +108,11 @@ export function parseDeclaration(source: Source, surroundings: Surroundings): De
       return Object.assign(entry, { values: { absent, ...entry.values } });
     }),
   );
-  requireNoneAbsent(entries, root.place);
+  const named = { ...source, writtenNames };
+  requireNoneAbsent(entries, new Place(named));
   const publicByFlag = new Set(surroundings.buckets?.flatMap(({ name, publicRead }) => (publicRead ? name : [])));
   return {
-    source,
+    source: named,
     entries,
     written: entries,
     prunes: prune === true,
@@ -108,7 +133,7 @@ function requireNoneAbsent(entries: readonly Entry[], root: Place): void {
         throw root.at(entry.kind, entry.name, field).mistake(`this file removes the ${NOUNS[kind]} ${absent}`);
     };
     if (entry.kind === "groups") check("members", "users", entry.values.members);
-    if (entry.kind === "groups" || entry.kind === "users") check("policies", "policies", entry.values.policies);
+    if (isHolder(entry)) check("policies", "policies", entry.values.policies);
     if (entry.kind === "service-accounts" && entry.values.user !== undefined) check("user", "users", [entry.values.user]);
   }
 }
@@ -190,8 +215,11 @@ function notificationRules({ children }: XmlNode, webhooks: Surroundings["webhoo
 }
 
 function holderIn(fields: Fields): Partial<HolderValues> {
+  return { enabled: fields.get("enabled", toggle), ...rightsIn(fields) };
+}
+
+function rightsIn(fields: Fields): Partial<LdapValues> {
   return {
-    enabled: fields.get("enabled", toggle),
     read: fields.get("read", grants),
     write: fields.get("write", grants),
     policies: fields.get("policies", names),

@@ -16,7 +16,16 @@ import { NOTIFICATION, notificationXmlOf } from "../../frontends/s3/gateway/noti
 import { OBJECT_LOCK, objectLockXmlOf } from "../../frontends/s3/gateway/object-lock.ts";
 import { parseXml } from "../../frontends/s3-protocol/parse-xml.ts";
 import type { XmlShape } from "../../frontends/s3-protocol/xml-shape.ts";
-import { type Difference, type Entry, fieldsOf, isDefault, type Kind, NOUNS } from "../../host/provisioning/entries.ts";
+import {
+  type Difference,
+  type Entry,
+  fieldsOf,
+  isDefault,
+  isHolder,
+  isLdapKind,
+  type Kind,
+  NOUNS,
+} from "../../host/provisioning/entries.ts";
 import { formatKey } from "../../host/provisioning/outline.ts";
 import { readBuckets, userEntries } from "../../host/provisioning/stored-entries.ts";
 import { isTable } from "../config/toml-file.ts";
@@ -57,19 +66,24 @@ export async function exportStore(client: Client, runtime: Runtime): Promise<Pro
   }
   const expired = new Set(expiredAmong(users.serviceAccounts.values(), client.timeMs()).map(({ accessKey }) => accessKey));
   for (const accessKey of expired) warnings.push(`the service account ${accessKey} is left out, because it has expired`);
+  const ofPeople = new Set(
+    [...users.serviceAccounts.values()].flatMap(({ accessKey, user }) => (users.ldap?.people.has(user) ? accessKey : [])),
+  );
+  if (ofPeople.size > 0)
+    warnings.push(`the keys of the directory's people (${ofPeople.size}) are left out, because a file cannot create them`);
   for (const entry of userEntries(users)) {
     const isInForce = (grant: string): boolean => {
       const exists = buckets.has(grant.replace(/\/.*/s, ""));
       if (!exists) warnings.push(`the grant ${JSON.stringify(grant)} of ${entry.name} is left out, because its bucket is gone`);
       return exists;
     };
-    if (entry.kind === "users" || entry.kind === "groups") {
+    if (isHolder(entry)) {
       const { read, write } = entry.values;
       entries.push({
         ...entry,
         values: { ...entry.values, read: read?.filter(isInForce), write: write?.filter(isInForce) },
       } as Entry);
-    } else if (entry.kind !== "service-accounts" || !expired.has(entry.name)) entries.push(entry);
+    } else if (entry.kind !== "service-accounts" || !(expired.has(entry.name) || ofPeople.has(entry.name))) entries.push(entry);
   }
   for (const { name } of [...users.policies.values()].filter(({ needsReview }) => needsReview))
     warnings.push(`the policy ${name} uses claims and needs a review, because this file can make it grant more in another store`);
@@ -93,7 +107,9 @@ export async function exportStore(client: Client, runtime: Runtime): Promise<Pro
   return {
     text: escapeControls([comments, ...blocks].map((lines) => `${lines.join("\n")}\n`).join("\n")),
     tables: Object.fromEntries(
-      kinds.map(([kind, all]) => [kind, Object.fromEntries(all.map(([name, fields]) => [name, Object.fromEntries(fields)]))]),
+      kinds
+        .filter(([kind, all]) => all.length > 0 || !isLdapKind(kind))
+        .map(([kind, all]) => [kind, Object.fromEntries(all.map(([name, fields]) => [name, Object.fromEntries(fields)]))]),
     ),
     warnings,
   };

@@ -1,6 +1,6 @@
 /** What a field still does in the store after its file has dropped it, and which line ends that. Pure. */
 import { shellCommand } from "../../core/base/shell.ts";
-import { type Entry, fieldsOf, indexOf, isDefault } from "./entries.ts";
+import { type Entry, fieldsOf, indexOf, isDefault, isLdapKind } from "./entries.ts";
 import { type FieldName, formatKey } from "./outline.ts";
 
 const GRANTS = ["read", "write", "policies"];
@@ -11,6 +11,8 @@ const RIGHTS: Readonly<Record<string, readonly string[]>> = {
   buckets: ["public", "public-acls", "policy", ...RULES],
   users: ["absent", ...GRANTS],
   groups: ["members", ...GRANTS],
+  "ldap-users": GRANTS,
+  "ldap-groups": GRANTS,
   "service-accounts": ["absent"],
 };
 /** The value that removes a field's effect, unless it is "off". */
@@ -57,7 +59,7 @@ export function effectsIn(stored: readonly Entry[], nowMs: number): (field: Fiel
 }
 
 function isSet(entry: Entry, field: string): boolean {
-  if (field === "absent") return true;
+  if (field === "absent") return !isLdapKind(entry.kind);
   if (entry.kind === "policies" || DESCRIPTIVE.includes(field)) return false;
   const value = fieldsOf(entry).get(field);
   return field === "public" ? value === "read" : value !== undefined && !isDefault(field, value);

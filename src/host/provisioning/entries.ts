@@ -38,6 +38,9 @@ export interface HolderValues {
   readonly policies: readonly string[];
 }
 
+/** The directory decides who exists and who is enabled, so these entries have only rights. Their names are results of `dnKey`. */
+export type LdapValues = Omit<HolderValues, "enabled">;
+
 export interface KeyValues {
   readonly user: string;
   readonly "secret-key": string;
@@ -54,6 +57,8 @@ interface ValuesByKind {
   readonly policies: { readonly policy: PolicyValue };
   readonly users: HolderValues & { readonly "secret-key": string; readonly "from-minio": boolean };
   readonly groups: HolderValues & { readonly members: readonly string[] };
+  readonly "ldap-users": LdapValues;
+  readonly "ldap-groups": LdapValues;
   readonly "service-accounts": KeyValues;
 }
 
@@ -76,8 +81,21 @@ export const NOUNS: Readonly<Record<Kind, string>> = {
   policies: "policy",
   users: "user",
   groups: "group",
+  "ldap-users": "LDAP user",
+  "ldap-groups": "LDAP group",
   "service-accounts": "service account",
 };
+
+export type LdapKind = "ldap-users" | "ldap-groups";
+
+export function isLdapKind(kind: string): kind is LdapKind {
+  return kind === "ldap-users" || kind === "ldap-groups";
+}
+
+/** Whether policies can be attached to the entry. */
+export function isHolder(entry: Entry): entry is Entry<"users" | "groups" | LdapKind> {
+  return entry.kind === "users" || entry.kind === "groups" || isLdapKind(entry.kind);
+}
 
 type AllValues = BucketValues & ValuesByKind["users"] & ValuesByKind["groups"] & KeyValues;
 

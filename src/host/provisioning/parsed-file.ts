@@ -18,6 +18,8 @@ export interface Source {
   locationOf(keys: readonly string[]): string;
   /** The same as `root`, but each number is the text that it is written as. */
   spelled(): unknown;
+  /** How the file writes the DNs of its tables, by `KIND NAME` of their entries. */
+  readonly writtenNames?: ReadonlyMap<string, string>;
 }
 
 export interface Declaration {
@@ -51,6 +53,12 @@ export class Place {
     return new Place(this.source, [...this.keys, ...keys]);
   }
 
+  /** The keys as the file has them. */
+  get written(): readonly string[] {
+    const name = this.source.writtenNames?.get(this.keys.slice(0, 2).join(" "));
+    return name === undefined ? this.keys : this.keys.with(1, name);
+  }
+
   withoutLine(): Place {
     return new Place({ ...this.source, locationOf: () => this.source.name }, this.keys);
   }
@@ -58,12 +66,12 @@ export class Place {
   /** An error that begins with the line of this place, or of the nearest table above it that exists. */
   mistake(why: string, code: QdfsError["code"] = "BAD_USAGE"): QdfsError {
     let value: unknown = this.source.root;
-    const existing = this.keys.filter((key) => {
+    const existing = this.written.filter((key) => {
       value = typeof value === "object" && value !== null && Object.hasOwn(value, key) ? Reflect.get(value, key) : undefined;
       return value !== undefined;
     });
     const origin = this.source.locationOf(existing);
-    return new QdfsError(code, `${origin}: ${this.keys.slice(0, 3).map(formatKey).join(".")}: ${why}`, { origin });
+    return new QdfsError(code, `${origin}: ${this.written.slice(0, 3).map(formatKey).join(".")}: ${why}`, { origin });
   }
 
   /** Runs `work`, and reports a refusal as a mistake at this place. */

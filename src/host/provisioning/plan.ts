@@ -17,6 +17,7 @@ import {
   type Difference,
   type Entry,
   fieldsOf,
+  isHolder,
   isSameValue,
   merged,
   NOUNS,
@@ -209,8 +210,9 @@ function withoutRemovedUsers(
   return { due: remaining, warnings };
 }
 
-function patternWarnings({ kind, name, values }: Entry): readonly string[] {
-  if (kind !== "users" && kind !== "groups") return [];
+function patternWarnings(entry: Entry): readonly string[] {
+  if (!isHolder(entry)) return [];
+  const { name, values } = entry;
   return [...(values.read ?? []), ...(values.write ?? [])]
     .filter((grant) => grant.includes("${") || likelyMistake(`/${grant}`) !== undefined)
     .map((grant) => `the grant ${JSON.stringify(grant)} of ${name} means a folder of exactly that name. Patterns need a policy`);

@@ -5,7 +5,18 @@ import { ROOT_USER } from "../../frontends/iam/users/changes.ts";
 import type { Users } from "../../frontends/iam/users/model.ts";
 import { BUILT_IN_POLICIES } from "../../frontends/iam/users/named-policies.ts";
 import { effectsIn, howToEnd, isRight } from "./dropped.ts";
-import { defaultOf, type Entry, fieldsOf, indexOf, merged, NOUNS, ofKind } from "./entries.ts";
+import {
+  defaultOf,
+  type Entry,
+  fieldsOf,
+  type HolderValues,
+  indexOf,
+  isHolder,
+  type LdapKind,
+  merged,
+  NOUNS,
+  ofKind,
+} from "./entries.ts";
 import { type FieldName, shownPath } from "./outline.ts";
 import type { Declaration } from "./parsed-file.ts";
 import { type StoreState, stampOf } from "./stored-entries.ts";
@@ -143,14 +154,16 @@ function judgeFor({ buckets }: StoreState, entries: readonly Entry[]): (right: F
   };
   return (right) => {
     const entry = find(right.kind, right.name);
-    if (entry?.kind === "users" || entry?.kind === "groups") return judgeHolder(entry, right.field, harmless);
+    if (entry !== undefined && isHolder(entry)) return judgeHolder(entry, right.field, harmless);
     if (entry?.kind === "service-accounts") return entry.values.enabled ? { values: { enabled: false } } : {};
     return ofBucket(right);
   };
 }
 
 /** `harmless` are the policies that only allow. One that is missing or cannot be read denies everything. */
-function judgeHolder({ kind, name, values }: Entry<"users" | "groups">, field: string, harmless: ReadonlySet<string>): Verdict {
+function judgeHolder(entry: Entry<"users" | "groups" | LdapKind>, field: string, harmless: ReadonlySet<string>): Verdict {
+  const { kind, name } = entry;
+  const values: Partial<HolderValues> = entry.values;
   if (kind === "users" && name === ROOT_USER) return { reason: "all service accounts of the root key depend on it" };
   if (field === "absent") return values.enabled ? { values: { enabled: false } } : {};
   const policies = values.policies?.filter((policy) => !harmless.has(policy)) ?? [];

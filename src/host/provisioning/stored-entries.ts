@@ -11,11 +11,21 @@ import { type Bucket, Buckets } from "../../frontends/buckets/buckets.ts";
 import { statusOf } from "../../frontends/buckets/versions.ts";
 import { grantNamed, grantsAsStated } from "../../frontends/iam/grants/stored.ts";
 import { lapsedPolicies } from "../../frontends/iam/policy/authors.ts";
+import { dnKey } from "../../frontends/iam/policy/dn.ts";
 import { formatPolicy, type Policy } from "../../frontends/iam/policy/parse.ts";
 import { Policies, type StoredPolicy, statementsInForce } from "../../frontends/iam/policy/policies.ts";
 import { readUsers } from "../../frontends/iam/users/administration.ts";
+import { ldapMappings } from "../../frontends/iam/users/ldap-mappings.ts";
 import { type Group, isFromMinio, NO_USERS, type User, type Users } from "../../frontends/iam/users/model.ts";
-import { type BucketValues, type Entry, type HolderValues, indexOf, type PolicyValue } from "./entries.ts";
+import {
+  type BucketValues,
+  type Entry,
+  type HolderValues,
+  indexOf,
+  isLdapKind,
+  type LdapValues,
+  type PolicyValue,
+} from "./entries.ts";
 
 const BUCKETS_IN_FLIGHT = 32;
 
@@ -39,7 +49,14 @@ export interface StoreState {
 export async function readStore(client: Client, runtime: Runtime, withUsers = true): Promise<StoreState> {
   const [buckets, users] = await Promise.all([readBuckets(client, runtime), withUsers ? readUsers(client, runtime) : NO_USERS]);
   const entries = [...[...buckets.values()].map(({ entry }) => entry), ...userEntries(users)];
-  return { buckets, users, entries, nowMs: client.timeMs(), flags: ownStoreFlags(client.map), find: indexOf(entries) };
+  const stored = indexOf(entries);
+  const find: StoreState["find"] = (kind, name) => stored(kind, name) ?? withoutRights(kind, name);
+  return { buckets, users, entries, nowMs: client.timeMs(), flags: ownStoreFlags(client.map), find };
+}
+
+/** Nothing is stored about an entry of the directory that has no rights, but a file neither creates nor removes it. */
+function withoutRights(kind: string, name: string): Entry | undefined {
+  return isLdapKind(kind) ? { kind, name, values: { absent: false, read: [], write: [], policies: [] } } : undefined;
 }
 
 /** All buckets, by name. @throws BucketError ServiceUnavailable */
@@ -89,13 +106,15 @@ function bucketValues(settings: BucketSettings, nowMs: number): Omit<BucketValue
 
 /** Policies that stand for somebody's grants are no entries of their own. */
 export function userEntries(all: Users): readonly Entry[] {
-  const attached = new Set([...all.users.values(), ...all.groups.values()].flatMap(({ policies }) => policies));
+  const mappings = ldapMappings(all);
+  const attached = new Set([...all.users.values(), ...all.groups.values(), ...mappings].flatMap(({ policies }) => policies));
   const grants = new Map([...attached].map((name) => [name, grantNamed(all, name)]));
-  const holderValues = ({ isEnabled, policies }: User | Group): HolderValues => {
+  const rightsIn = (policies: readonly string[]): LdapValues => {
     const held = policies.flatMap((name) => grants.get(name) ?? []);
     const others = policies.filter((name) => grants.get(name) === undefined);
-    return { enabled: isEnabled, read: grantsAsStated(held, "read"), write: grantsAsStated(held, "write"), policies: others };
+    return { read: grantsAsStated(held, "read"), write: grantsAsStated(held, "write"), policies: others };
   };
+  const holderValues = ({ isEnabled, policies }: User | Group): HolderValues => ({ enabled: isEnabled, ...rightsIn(policies) });
   const absent = false;
   return [
     ...[...all.policies.values()]
@@ -111,6 +130,9 @@ export function userEntries(all: Users): readonly Entry[] {
         name: group.name,
         values: { absent, members: group.members, ...holderValues(group) },
       }),
+    ),
+    ...mappings.map(
+      ({ kind, dn, policies }): Entry => ({ kind: `ldap-${kind}s`, name: dnKey(dn), values: { absent, ...rightsIn(policies) } }),
     ),
     ...[...all.serviceAccounts.values()].map((account): Entry => {
       const { user, secretKey, isEnabled: enabled, name, description, expiresAtMs: expires } = account;

@@ -2,8 +2,11 @@
 
 import { attachGrant } from "../../frontends/console/access/grant-changes.ts";
 import { grantNamed, removeIfUnused } from "../../frontends/iam/grants/stored.ts";
+import { normalDn } from "../../frontends/iam/policy/dn.ts";
 import * as changes from "../../frontends/iam/users/changes.ts";
 import { isAttached } from "../../frontends/iam/users/draft.ts";
+import { type AnyHolder, detachFrom, policiesOf, setPoliciesOf } from "../../frontends/iam/users/holders.ts";
+import { isPersonName } from "../../frontends/iam/users/ldap-people.ts";
 import { isFromMinio, MINIO_ID_PREFIX } from "../../frontends/iam/users/model.ts";
 import { type Entry, type HolderValues, ofKind, pathOfGrant } from "./entries.ts";
 import type { Place } from "./parsed-file.ts";
@@ -59,6 +62,11 @@ export function changeOfUsers(entries: readonly Entry[], root: Place, isBucket: 
         setRights({ group: name }, values, place, isBucket),
       ),
     ),
+    ...(["user", "group"] as const).flatMap((kind) =>
+      each(ofKind(present, `ldap-${kind}s`), ({ name, values }, place) =>
+        setRights({ kind, dn: normalDn(place.written.at(-1) ?? name) ?? name }, values, place, isBucket),
+      ),
+    ),
     ...each(ofKind(present, "service-accounts"), putServiceAccount),
     ...each(ofKind(present, "policies"), requireNoGrant),
     ...removal("policies", ofKind(absent, "policies"), changes.removePolicy),
@@ -107,18 +115,18 @@ function setMembers(group: string, members: readonly string[]): changes.Change {
 }
 
 /** Each of the three lists replaces only its own part of the attached policies. */
-function setRights(holder: changes.Holder, values: Partial<HolderValues>, place: Place, isBucket: IsBucket): changes.Change {
+function setRights(holder: AnyHolder, values: Partial<HolderValues>, place: Place, isBucket: IsBucket): changes.Change {
   const setList = (field: "policies" | "read" | "write"): changes.Change => {
     return (all, context) => {
       const wanted = values[field];
       if (wanted === undefined) return all;
-      const { policies } = "user" in holder ? changes.requireUser(all, holder.user) : changes.requireGroup(all, holder.group);
+      const policies = policiesOf(all, holder);
       const old = policies.filter((name) => (grantNamed(all, name)?.level ?? "policies") === field);
       if (field === "policies") {
         const grant = wanted.find((name) => grantNamed(all, name));
         if (grant !== undefined)
           throw place.at(field).mistake(`the policy ${grant} stands for a grant. Use read or write instead`);
-        return changes.setPolicies(holder, [...policies.filter((name) => !old.includes(name)), ...wanted])(all, context);
+        return setPoliciesOf(holder, [...policies.filter((name) => !old.includes(name)), ...wanted])(all, context);
       }
       // The bucket of a grant that stays may have been deleted.
       const held = new Set(old.map((name) => grantNamed(all, name)?.path));
@@ -128,7 +136,7 @@ function setRights(holder: changes.Holder, values: Partial<HolderValues>, place:
         .find((bucket) => !isBucket(bucket) || /[*?$]/.test(bucket));
       if (unknown !== undefined) throw place.at(field).mistake(`there is no bucket called ${JSON.stringify(unknown)}`);
       const added = wanted.map((grant) => attachGrant(holder, { path: pathOfGrant(grant), level: field }));
-      return changes.inOrder(changes.detachPolicies(holder, old), ...added, ...old.map(removeIfUnused))(all, context);
+      return changes.inOrder(detachFrom(holder, old), ...added, ...old.map(removeIfUnused))(all, context);
     };
   };
   return changes.inOrder(...(["policies", "read", "write"] as const).map((field) => at(place.at(field), setList(field))));
@@ -144,6 +152,8 @@ function putServiceAccount({ name: accessKey, values }: Entry<"service-accounts"
     if (old !== undefined) return changes.updateServiceAccount(accessKey, settings)(all, context);
     if (user === undefined) throw place.mistake("it does not exist yet, so it needs the field user");
     if (secretKey === undefined) throw place.mistake(NEEDS_SECRET);
+    if (!all.users.has(user) && isPersonName(user))
+      throw place.at("user").mistake("a file cannot create a key for a person of the directory. Use `qdfs user key`");
     if (!all.users.has(user) && context.isS3Key(user))
       throw place
         .at("user")

@@ -2,6 +2,7 @@
  * A server that replaces a lost one may have created users from its provisioning file. Each of them yields to the saved one of
  * the same name, whose secret and rights may be newer, unless somebody has changed it in this store. Pure.
  */
+import { dnKey } from "../../../frontends/iam/policy/dn.ts";
 import type { ChangeContext } from "../../../frontends/iam/users/changes.ts";
 import { type MergedUsers, mergeUsers } from "../../../frontends/iam/users/merge.ts";
 import { type Group, membershipsOf, type Users } from "../../../frontends/iam/users/model.ts";
@@ -84,8 +85,10 @@ function without(all: Users, yielding: EntryIds): Users {
   const groups = staying("groups", all.groups).map(
     ([name, group]) => [name, { ...group, members: group.members.filter((member) => users.has(member)) }] as const,
   );
+  const mappings = [...(all.ldap?.mappings ?? [])].filter(([, { kind, dn }]) => !yielding.has(idOf(`ldap-${kind}s`, dnKey(dn))));
   return {
     ...all,
+    ...(all.ldap && { ldap: { ...all.ldap, mappings: new Map(mappings) } }),
     users,
     groups: new Map(groups),
     policies: new Map(staying("policies", all.policies)),
