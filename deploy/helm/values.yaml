@@ -40,6 +40,16 @@ oidc:
   # A Secret of yours with the files that the providers name. It is mounted at /oidc.
   existingSecret: ""
 
+# The LDAP directory or Active Directory with which people sign in. See docs/guides/ldap.md.
+ldap:
+  # The settings of the file for `qdfs s3 --ldap`, as in { address: "ldap.example.com:636", bind-password-file: /ldap/password, … }.
+  settings: {}
+  # Or MinIO's variables, as in { MINIO_IDENTITY_LDAP_SERVER_ADDR: "ldap.example.com:636", … }, except for the password.
+  variables: {}
+  # A Secret of yours. It is mounted at /ldap, for the files that the settings name. With `variables`, its entry "password" is
+  # MINIO_IDENTITY_LDAP_LOOKUP_BIND_PASSWORD.
+  existingSecret: ""
+
 # Each file has `copies` copies. A write waits for `write` of them, and a read for `read`, where 0 stands for a majority.
 # While all three are 0, a new release chooses its quorum once, and an existing one keeps the quorum that it has.
 quorum:

@@ -177,6 +177,32 @@ describe.if(LONG)("the Helm chart", () => {
       expect(JSON.stringify(await podOf("oidc=null"))).not.toContain("oidc");
     });
 
+    test("gives gateways the directory's file or MinIO's variables, and takes the password only from a Secret", async () => {
+      const podIn = (objects) => objects.find((one) => one?.kind === "Deployment").spec.template;
+      const settings = (address: string) =>
+        `ldap.existingSecret=mine,ldap.settings.address=${address},ldap.settings.user-bases={a}`;
+      const objects = await render(settings("one:636"));
+      const file = objects.find((one) => one?.kind === "ConfigMap").data["ldap.toml"];
+      expect(Bun.TOML.parse(file)).toEqual({ address: "one:636", "user-bases": ["a"] });
+      const { containers, volumes } = podIn(objects).spec;
+      expect(containers[0].env).toContainEqual({ name: "QDFS_LDAP", value: "/config/ldap.toml" });
+      expect(containers[0].volumeMounts).toContainEqual({ name: "ldap", mountPath: "/ldap" });
+      expect(volumes).toContainEqual({ name: "ldap", secret: { secretName: "mine" } });
+      expect(podIn(await render(settings("other:636")))).not.toEqual(podIn(objects));
+
+      const prefix = "MINIO_IDENTITY_LDAP_";
+      const variables = `ldap.variables.${prefix}SERVER_ADDR=one:389,ldap.variables.${prefix}SERVER_STARTTLS=true`;
+      expect(podIn(await render(`ldap.existingSecret=mine,${variables}`)).spec.containers[0].env).toContainValues([
+        { name: `${prefix}SERVER_ADDR`, value: "one:389" },
+        { name: `${prefix}SERVER_STARTTLS`, value: "on" },
+        { name: `${prefix}LOOKUP_BIND_PASSWORD`, valueFrom: { secretKeyRef: { name: "mine", key: "password" } } },
+      ]);
+      for (const password of ["settings.bind-password", `variables.${prefix}LOOKUP_BIND_PASSWORD`])
+        await expect(render(`ldap.${password}=secret`)).rejects.toThrow("values are not secret");
+      await expect(render(`${settings("one:636")},${variables}`)).rejects.toThrow("not both");
+      expect(JSON.stringify(podIn(await render("ldap=null")))).not.toMatch(/ldap/i);
+    });
+
     test("writes an unquoted number in a grant as its digits, and refuses one that YAML rounds", async () => {
       const grantOf = async (flag: string, value: string) => {
         const values = `oidc.providers.ci.client-id=42,oidc.providers.ci.grants[0].value=${value}`;

@@ -29,6 +29,9 @@ data:
   {{- end }}
   oidc.toml: {{ toToml $providers | toJson }}
   {{- end }}
+  {{- with (.Values.ldap).settings }}
+  ldap.toml: {{ toToml . | toJson }}
+  {{- end }}
   {{- $declared := deepCopy ((.Values.provision).tables | default dict) }}
   {{- $prune := (.Values.provision).prune }}
   {{- if kindIs "bool" $prune }}

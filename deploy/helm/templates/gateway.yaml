@@ -2,6 +2,11 @@
 {{- $own := list . "gateway" -}}
 {{- $tls := .Values.gateway.tlsSecret -}}
 {{- $oidc := default dict .Values.oidc -}}
+{{- $ldap := default dict .Values.ldap -}}
+{{- if and $ldap.settings $ldap.variables }}{{ fail "set either ldap.settings or ldap.variables, not both" }}{{ end -}}
+{{- if or (get (default dict $ldap.settings) "bind-password") (get (default dict $ldap.variables) "MINIO_IDENTITY_LDAP_LOOKUP_BIND_PASSWORD") }}
+{{- fail "put the directory's password into the entry \"password\" of the Secret ldap.existingSecret, because values are not secret" }}
+{{- end -}}
 {{- $scheme := ternary "HTTP" "HTTPS" (empty $tls) -}}
 apiVersion: v1
 kind: Service
@@ -38,6 +43,9 @@ spec:
       {{- /* Gateways read the providers at their start, so a change must replace them. */}}
       {{- $_ := set $annotations "checksum/oidc" (toJson . | sha256sum) }}
       {{- end }}
+      {{- with $ldap.settings }}
+      {{- $_ := set $annotations "checksum/ldap" (toJson . | sha256sum) }}
+      {{- end }}
       annotations: {{ toJson (mergeOverwrite $annotations (default dict .Values.gateway.podAnnotations)) }}
     spec:
       {{- include "qdfs.pod" $own | nindent 6 }}
@@ -66,6 +74,17 @@ spec:
             {{- end }}
             {{- if .Values.gateway.accessLog }}
             - { name: QDFS_ACCESS_LOG, value: "-" }
+            {{- end }}
+            {{- if $ldap.settings }}
+            - { name: QDFS_LDAP, value: /config/ldap.toml }
+            {{- end }}
+            {{- range $variable, $value := $ldap.variables }}
+            {{- /* YAML reads an unquoted on or off as a boolean. */}}
+            - { name: {{ quote $variable }}, value: {{ kindIs "bool" $value | ternary (ternary "on" "off" (not (empty $value))) $value | quote }} }
+            {{- end }}
+            {{- if and $ldap.variables $ldap.existingSecret }}
+            - name: MINIO_IDENTITY_LDAP_LOOKUP_BIND_PASSWORD
+              valueFrom: { secretKeyRef: { name: {{ quote $ldap.existingSecret }}, key: password } }
             {{- end }}
             {{- with .Values.gateway.env }}
             {{- toYaml . | nindent 12 }}
@@ -98,6 +117,9 @@ spec:
             {{- if $oidc.existingSecret }}
             - { name: oidc, mountPath: /oidc }
             {{- end }}
+            {{- if $ldap.existingSecret }}
+            - { name: ldap, mountPath: /ldap }
+            {{- end }}
       volumes:
         - { name: config, configMap: { name: {{ $name }}-config } }
         # Slow uploads keep their unfinished chunks here.
@@ -107,6 +129,9 @@ spec:
         {{- end }}
         {{- with $oidc.existingSecret }}
         - { name: oidc, secret: { secretName: {{ quote . }} } }
+        {{- end }}
+        {{- with $ldap.existingSecret }}
+        - { name: ldap, secret: { secretName: {{ quote . }} } }
         {{- end }}
 {{- if .Values.disruptionBudgets }}
 ---

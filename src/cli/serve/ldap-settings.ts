@@ -61,6 +61,12 @@ export function ldapOf(file: string | undefined, env: Environment = process.env)
   return file === undefined ? minioLdapOf(env) : ldapInFile(file);
 }
 
+/** The directory of a gateway. @throws QdfsError BAD_USAGE: both the flag and MinIO's variables define one */
+export function oneDirectoryOf(ofFlag: LdapConfig | undefined, ofMinio: LdapConfig | undefined): LdapConfig | undefined {
+  if (ofFlag === undefined || ofMinio === undefined) return ofFlag ?? ofMinio;
+  throw new QdfsError("BAD_USAGE", "--ldap cannot be combined with MINIO_IDENTITY_LDAP_SERVER_ADDR: a store has one directory");
+}
+
 /** @throws QdfsError BAD_USAGE, LOCAL_FILE */
 export function ldapInFile(file: string): LdapConfig {
   const { root, locationOf } = readTomlFile(file);

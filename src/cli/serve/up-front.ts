@@ -11,6 +11,7 @@ import { gatewayCountOf } from "../flags/gateways-flag.ts";
 import { PORT_MAX, validateHost } from "../flags/options.ts";
 import { distinctWebhooks } from "../flags/webhook-flag.ts";
 import { type GatewayFlags, gatewaySettingsOf } from "./gateway-command.ts";
+import { oneDirectoryOf } from "./ldap-settings.ts";
 import { distinctProviders } from "./oidc-file.ts";
 import { givenKey, minioKey } from "./s3-access.ts";
 import type { RuntimeFlags } from "./server-runtime.ts";
@@ -71,9 +72,7 @@ export function frontOf(flags: FrontFlags & Partial<Pick<MirrorFlags, "mirror">>
   const gateways = gatewayCountOf(flags.gateways, host !== undefined, flags.memory);
   const ofMinio = (flags.minioBuckets ?? []).map((text) => ({ ...parseBucket(text), isFromMinio: true }));
   const buckets = [...ofMinio, ...flags.bucket.map((text) => parseBucket(text))];
-  if (settings.ldap !== undefined && flags.minioLdap !== undefined)
-    throw new QdfsError("BAD_USAGE", "--ldap cannot be combined with MINIO_IDENTITY_LDAP_SERVER_ADDR: a store has one directory");
-  const ldap = settings.ldap ?? flags.minioLdap;
+  const ldap = oneDirectoryOf(settings.ldap, flags.minioLdap);
   const providers = distinctProviders([...(flags.minioProviders ?? []), ...(settings.providers ?? [])]);
   const { env } = process;
   const hasFile = flags.provision !== undefined || Boolean(env.QDFS_PROVISION_TEXT?.trim());

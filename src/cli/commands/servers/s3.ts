@@ -14,6 +14,8 @@ import { givenSupernode, supernodeFileOption } from "../../flags/supernode-flags
 import { addressesOf } from "../../locations/clusters.ts";
 import type { Output } from "../../output/output.ts";
 import { GatewayCommand, gatewaySettingsOf, groupOptionsOf } from "../../serve/gateway-command.ts";
+import { oneDirectoryOf } from "../../serve/ldap-settings.ts";
+import { minioLdapOf } from "../../serve/minio-ldap.ts";
 import { formatAccess, formatListening, givenKey } from "../../serve/s3-access.ts";
 import { answersWithSecrets } from "../../serve/secrets-file.ts";
 import { serverRuntime } from "../../serve/server-runtime.ts";
@@ -78,6 +80,7 @@ export class S3Command extends GatewayCommand {
     const port = parseCount(this.port, "--port", 0, PORT_MAX);
     validateHost(this.host);
     const settings = gatewaySettingsOf(this);
+    const ldap = oneDirectoryOf(settings.ldap, minioLdapOf(process.env));
     const cache = cacheOf(this);
     const group = groupOptionsOf(gateways, this, output);
     if (cache !== undefined && group.count > 1)
@@ -88,7 +91,7 @@ export class S3Command extends GatewayCommand {
     const key = givenKey(this);
     const [{ serveGateways }, runtime] = await Promise.all([import("../../serve/gateway-group.ts"), serverRuntime(this, "s3")]);
     const { drain, ...access } = await serveGateways(
-      { ...settings, host: this.host, port, addresses, key, cache, runtime },
+      { ...settings, ldap, host: this.host, port, addresses, key, cache, runtime },
       group,
     );
     const isGenerated = key === undefined && isGeneratedKey(access);
