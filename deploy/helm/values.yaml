@@ -57,8 +57,8 @@ quorum:
   write: 0
   read: 0
 
-# Whether a new release with four DataNodes or more takes an erasure code, and the quorum that matches it, so that any two disks
-# may fail. Later, use `qdfs storage set`.
+# Whether a new release with four DataNodes or more takes an erasure code, and the quorum that matches it, so that two to four
+# disks may fail. Later, use `qdfs storage set`.
 chooseErasureCode: true
 
 # Gives --yes to the SuperNodes and the backup, so that a shorter QDFS_TOMBSTONE_GRACE or backup.keep applies even if that deletes
@@ -66,8 +66,8 @@ chooseErasureCode: true
 allowPurge: false
 
 supernode:
-  # 1, 3 or 5. 0: as many as are installed, and at first 3. A new one needs the recovery key.
-  # With five DataNodes or more, take 5, so that repairs go on without any two disks.
+  # 1, 3 or 5. 0: as many as are installed, and at first 3, or 5 for a release that gets five copies or more.
+  # A new one needs the recovery key.
   replicas: 0
   # Kubernetes allows no change of these two after the installation. An empty class is the default one.
   storage: 10Gi
