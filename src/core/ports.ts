@@ -450,8 +450,8 @@ export interface BulkClient {
    */
   getChunk(http: string, chunk: ChunkId, request?: ChunkRequest): Promise<Uint8Array>;
   /**
-   * A part of a shard that is in this machine's page cache, without a request to its holder. Whoever knows a shard's name may read
-   * it. Undefined if the holder has to be asked.
+   * A part of a shard that is in this machine's page cache, without a request to its holder. Whoever knows a shard's name may
+   * read it. Undefined if the holder has to be asked.
    */
   cachedShard?(http: string, shard: string, start: number, sizeBytes: number): CachedFile | undefined;
   /** The SHA-256 of a stored chunk in hex, computed from its bytes. @throws as getChunk */
