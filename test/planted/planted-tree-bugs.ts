@@ -37,6 +37,9 @@ export const TREE_GUARD_BUGS: readonly UnitTestBug[] = [
       "unchanged file",
     ],
   ]),
+  ...disabledGuards("src/host/sync/sync-tree.ts", "test/host/sync/rewrites.test.ts", [
+    ["put -r trusts the record of a sync", ' && options.same === "content and time" &&', " &&", "still compare every file"],
+  ]),
   ...disabledGuards("src/host/sync/sync-tree.ts", COPIES, [
     ["a copy within a cluster leaves out names that no disk can hold", "if (!target.isLocal)", "if (false)", "no disk can hold"],
   ]),

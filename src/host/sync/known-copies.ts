@@ -1,5 +1,5 @@
 /**
- * Remembers which files a sync has found to have the same content, so that the next one need not read them. Size and time do not
+ * Remembers which files a copy has found to have the same content, so that the next sync need not read them. Size and time do not
  * prove that, because reproducible builds give every release the same time. Nor does comparing a ctime with the time of the copy:
  * clocks differ, and an older build can be moved into place.
  *
@@ -75,7 +75,7 @@ export class KnownCopies {
   }
 
   add(stamp: string | undefined, other: string | undefined): void {
-    if (stamp !== undefined && other !== undefined) this.#added.push(hashOf(stamp, other));
+    if (stamp !== undefined && other !== undefined && !this.has(stamp, other)) this.#added.push(hashOf(stamp, other));
   }
 
   /** Writes the record if it has grown. Returns the failure, if there is one. */

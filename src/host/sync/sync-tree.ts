@@ -32,7 +32,7 @@ const SAMPLES_MAX = 100;
 export interface CopyTreeOptions {
   /** Default: content. */
   readonly same?: Sameness;
-  /** Spares the reading of files that have not changed since an earlier run, and learns from this one. */
+  /** Learns from this run. With "content and time", it also spares the reading of files that an earlier run has compared. */
   readonly known?: KnownCopies | undefined;
   /** Also copy files that are already identical. */
   readonly always?: boolean;
@@ -140,8 +140,8 @@ async function copyDirectory({ source, target, options, writer, report }: Job, {
 async function copyFile(job: Job, { item, existing }: Pair): Promise<void> {
   const { source, target, options, writer, progress, report } = job;
   if (existing !== undefined && !options.always) {
-    const action =
-      options.known && isUnchanged(item, existing, options.known) ? "skip" : await compareAndTouch(job, item, existing);
+    const isKnown = options.known && options.same === "content and time" && isUnchanged(item, existing, options.known);
+    const action = isKnown ? "skip" : await compareAndTouch(job, item, existing);
     if (action !== "copy") {
       progress.spare(item.sizeBytes);
       const isUpdated = mayHaveProperties(job) && (await syncProperties(job, item, existing));

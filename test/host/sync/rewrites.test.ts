@@ -1,13 +1,28 @@
 /** A sync notices every change of content, and reads no file that it has compared before. */
 import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
-import { chmodSync, cpSync, readdirSync, readFileSync, renameSync, rmSync, statSync, utimesSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
+import { recordedForSync, syncRecordOf } from "../../../src/cli/transfers/sync-record.ts";
 import { copyTree } from "../../../src/cli/transfers/tree-report.ts";
+import { defaultCacheDir } from "../../../src/client/cluster/map-cache-files.ts";
 import { ClusterSide } from "../../../src/host/sync/cluster-side.ts";
 import { KnownCopies, settledStamp } from "../../../src/host/sync/known-copies.ts";
 import { LocalSide } from "../../../src/host/sync/local-side.ts";
+import type { TreeSide } from "../../../src/host/sync/side.ts";
 import { itemAt } from "../../../src/host/sync/walk.ts";
 import { ServedS3 } from "../../frontends/s3/served.ts";
+import { ownMapCache } from "../../support/own-map-cache.ts";
 import { until } from "../../support/patience.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 
@@ -30,10 +45,10 @@ async function release(text: string, root = newDir()): Promise<string> {
 }
 
 /** Returns how many files it has copied, and how often it has opened one. A place with `qdfs:` is in the cluster. */
-async function sync(cache: string, ...places: readonly string[]): Promise<readonly number[]> {
+async function sync(cache: string | KnownCopies, ...places: readonly string[]): Promise<readonly number[]> {
   const sides = places.map((at) => (at.startsWith("qdfs:") ? new ClusterSide(s3.client, at.slice(5)) : new LocalSide(at)));
   const reads = sides.map((side) => spyOn(side, "read"));
-  const known = new KnownCopies(cache, "tree");
+  const known = typeof cache === "string" ? new KnownCopies(cache, "tree") : cache;
   const { totals } = await copyTree({ source: sides[0], target: sides[1] }, OUTPUT, { same: "content and time", known });
   expect([totals.failed, known.save()]).toEqual([0, undefined]);
   return [totals.files, reads.flatMap(({ mock }) => mock.calls).filter(([{ kind }]) => kind === "file").length];
@@ -56,6 +71,26 @@ test("a rewrite with the same size and time is copied in all three directions, a
   await release("local", copy);
   await sync(cache, "qdfs:/site", copy);
   expect(readFileSync(join(copy, "v"), "utf8")).toBe("1.0.2");
+});
+
+test("a sync reads nothing that put -r or get -r has recorded, while these still compare every file", async () => {
+  using _ = ownMapCache(newDir());
+  const copy = async (directory: string, source: TreeSide, target: TreeSide) => {
+    const reads = [source, target].map((side) => spyOn(side, "read"));
+    await recordedForSync(directory, (known) => copyTree({ source, target }, OUTPUT, { known }));
+    return reads.flatMap(({ mock }) => mock.calls).filter(([{ kind }]) => kind === "file").length;
+  };
+  const [small, large, fetched] = [await release("small"), await release("x".repeat(4 * 2 ** 20)), newDir()];
+  const cluster = (path: string) => new ClusterSide(s3.client, path);
+  await copy(small, new LocalSide(small), cluster("/small"));
+  expect(existsSync(join(defaultCacheDir(process.env), "sync"))).toBe(false);
+  await copy(large, new LocalSide(large), cluster("/large"));
+  await copy(fetched, cluster("/large"), new LocalSide(fetched));
+  expect(await sync(syncRecordOf(large), large, "qdfs:/large")).toEqual([0, 0]);
+  expect(await sync(syncRecordOf(fetched), "qdfs:/large", fetched)).toEqual([0, 0]);
+  expect(await copy(large, new LocalSide(large), cluster("/large"))).toBe(1);
+  await release("y".repeat(4 * 2 ** 20), large);
+  expect((await sync(syncRecordOf(large), large, "qdfs:/large"))[0]).toBe(1);
 });
 
 test("an older build that is moved into place is copied", async () => {

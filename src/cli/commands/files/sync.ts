@@ -1,6 +1,5 @@
-import { join, relative, resolve } from "node:path";
+import { relative, resolve } from "node:path";
 import { Command, Option } from "clipanion";
-import { defaultCacheDir } from "../../../client/cluster/map-cache-files.ts";
 import type { Client } from "../../../client/connect.ts";
 import { type Exit, ignoreFailure, QdfsError } from "../../../core/base/errors.ts";
 import type { Path } from "../../../core/base/ids.ts";
@@ -10,7 +9,7 @@ import { nameBelow } from "../../../core/base/relative-path.ts";
 import { ClusterSide, type ClusterSideOptions } from "../../../host/sync/cluster-side.ts";
 import { type FilteredTrees, filterMistakes } from "../../../host/sync/filter-mistakes.ts";
 import { type IgnoreFilter, ignoredBy } from "../../../host/sync/ignored.ts";
-import { KnownCopies } from "../../../host/sync/known-copies.ts";
+import type { KnownCopies } from "../../../host/sync/known-copies.ts";
 import { LocalSide, type LocalSideOptions } from "../../../host/sync/local-side.ts";
 import { LackingProperties } from "../../../host/sync/properties.ts";
 import type { TreeItem, TreeSide } from "../../../host/sync/side.ts";
@@ -23,6 +22,7 @@ import type { Deletion } from "../../locations/deletion-warnings.ts";
 import { noteStayingBucket } from "../../locations/staying-bucket.ts";
 import { requireConsent, sweptBySync } from "../../locations/top-directory.ts";
 import type { Output } from "../../output/output.ts";
+import { syncRecordOf } from "../../transfers/sync-record.ts";
 import { copyTree } from "../../transfers/tree-report.ts";
 
 /** A warning names at most this many files and directories. */
@@ -160,8 +160,7 @@ export class SyncCommand extends WriteCommand {
   #knownCopies(from: TreeSide, to: TreeSide, { map }: Client): KnownCopies | undefined {
     if (this.byChecksum) return undefined;
     const local = [from, to].find(({ isLocal }) => isLocal);
-    const tree = local ? resolve(local.locationOf("")) : `${map.clusterId}:${to.locationOf("")}`;
-    return new KnownCopies(join(defaultCacheDir(process.env), "sync"), tree);
+    return syncRecordOf(local ? resolve(local.locationOf("")) : `${map.clusterId}:${to.locationOf("")}`);
   }
 
   /** See `sweptBySync`. `client` belongs to the source, and `other` to the target. */
