@@ -4,7 +4,7 @@
  */
 
 import { uriEncoded } from "../../core/base/uri.ts";
-import type { Origin } from "../s3-protocol/attributes.ts";
+import { type Origin, TAGGING } from "../s3-protocol/attributes.ts";
 import type { XmlNode } from "../s3-protocol/parse-xml.ts";
 import { wrongAnswer } from "./connection.ts";
 import { parseEtag } from "./etag.ts";
@@ -25,6 +25,10 @@ export interface RemoteObject {
   readonly isLatest?: boolean | undefined;
   /** The IDs and times that it had before it was copied to the service. Listings do not have them. */
   readonly origins?: readonly Origin[];
+  /**
+   * Its metadata and tags as request headers, if MinIO has listed them. They lack `expires`, which changes only with its time.
+   */
+  readonly listedHeaders?: ReadonlyMap<string, string> | undefined;
 }
 
 export interface Page {
@@ -48,7 +52,8 @@ export function brokenListing(why: string) {
  * @throws TransientError
  */
 export function parseObjectsPage(page: XmlNode, prefix: string, asked = ""): Page {
-  const objects = page.all("Contents").map((node) => objectIn(page, node, prefix));
+  const isEncoded = hasEncodedKeys(page);
+  const objects = page.all("Contents").map((node) => objectIn(isEncoded, node, prefix));
   if (Number(page.textOf("KeyCount")) > objects.length) throw brokenListing("a page has fewer objects than it says");
   if (!isTruncated(page)) return { objects, next: undefined };
   if (page.textOf("NextContinuationToken") || asked.startsWith("continuation-token="))
@@ -56,27 +61,31 @@ export function parseObjectsPage(page: XmlNode, prefix: string, asked = ""): Pag
   // Version 1 need not send a marker. Some services send it without encoding, although they encode the keys.
   const [lastKey, given] = [objects.at(-1)?.key, page.textOf("NextMarker")];
   const isLastKey = lastKey !== undefined && (!given || given === lastKey);
-  return { objects, next: `${MARKER}${uriEncoded(isLastKey ? lastKey : decoded(page, continuationIn(page, "NextMarker")))}` };
+  return {
+    objects,
+    next: `${MARKER}${uriEncoded(isLastKey ? lastKey : decoded(isEncoded, continuationIn(page, "NextMarker")))}`,
+  };
 }
 
 /** Whether the keys of a page that was requested with URL encoding may have been encoded otherwise than the page says. */
 export function hasDoubtfulEncoding(page: XmlNode): boolean {
   const keys = page.children.flatMap((node) => node.textOf("Key") ?? []);
-  if (page.textOf("EncodingType") !== "url") return keys.some((key) => /%[0-9a-f]{2}|\+/i.test(key));
+  if (!hasEncodedKeys(page)) return keys.some((key) => /%[0-9a-f]{2}|\+/i.test(key));
   return keys.some((key) => /[^!-~]|%(?![0-9a-f]{2})/i.test(key));
 }
 
 /** A page of ListObjectVersions. @throws TransientError */
 export function parseVersionsPage(page: XmlNode, prefix: string): Page {
   const nodes = page.children.filter(({ name }) => name === "Version" || name === "DeleteMarker");
+  const isEncoded = hasEncodedKeys(page);
   const objects = nodes.map((node) => ({
-    ...objectIn(page, node, prefix),
+    ...objectIn(isEncoded, node, prefix),
     versionId: node.textOf("VersionId") || "null",
     isDeleteMarker: node.name === "DeleteMarker",
     isLatest: booleanIn(node, "IsLatest"),
   }));
   if (!isTruncated(page)) return { objects, next: undefined };
-  const marker = decoded(page, continuationIn(page, "NextKeyMarker"));
+  const marker = decoded(isEncoded, continuationIn(page, "NextKeyMarker"));
   const id = page.textOf("NextVersionIdMarker");
   // MinIO adds its own state to the marker.
   const open = objects.map(({ key }) => key).filter((key) => marker.startsWith(key));
@@ -130,8 +139,8 @@ function continuationIn(page: XmlNode, name: string): string {
   return text;
 }
 
-function objectIn(page: XmlNode, node: XmlNode, prefix: string): RemoteObject {
-  const key = decoded(page, node.textOf("Key") ?? "");
+function objectIn(isEncoded: boolean, node: XmlNode, prefix: string): RemoteObject {
+  const key = decoded(isEncoded, node.textOf("Key") ?? "");
   if (key === "") throw brokenListing("an object has no key");
   if (!key.startsWith(prefix)) throw brokenListing(`${JSON.stringify(key)} does not begin with the prefix`);
   const size = node.name === "DeleteMarker" ? "0" : (node.textOf("Size")?.trim() ?? "");
@@ -143,12 +152,25 @@ function objectIn(page: XmlNode, node: XmlNode, prefix: string): RemoteObject {
     etag: parseEtag(node.textOf("ETag")),
     modifiedAt: node.textOf("LastModified") ?? "",
     ...(storageClass !== "STANDARD" && { storageClass }),
+    ...listedHeadersIn(node),
   };
 }
 
-/** Decodes a key only if the page says that it is URL-encoded. Some services ignore the request to encode keys. */
-function decoded(page: XmlNode, key: string): string {
-  if (page.textOf("EncodingType") !== "url") return key;
+/** Old releases of MinIO list metadata without tags. Those that have the element Internal list both. */
+function listedHeadersIn(node: XmlNode): Pick<RemoteObject, "listedHeaders"> {
+  const metadata = node.first("UserMetadata");
+  if (metadata === undefined || node.first("Internal") === undefined) return {};
+  const headers = new Map(metadata.children.map(({ name, text }) => [name.toLowerCase(), text]));
+  return { listedHeaders: headers.set(TAGGING, node.textOf("UserTags") ?? "") };
+}
+
+/** Some services ignore the request to encode keys. This searches all elements of the page, so do not call it for each key. */
+function hasEncodedKeys(page: XmlNode): boolean {
+  return page.textOf("EncodingType") === "url";
+}
+
+function decoded(isEncoded: boolean, key: string): string {
+  if (!isEncoded) return key;
   try {
     return decodeURIComponent(key.replaceAll("+", " "));
   } catch {
