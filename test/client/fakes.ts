@@ -87,6 +87,8 @@ export function testMap(changes: Partial<ClusterMap> = {}, configuration?: Confi
       inlineLimitBytes: 100,
       keepVersions: 10,
       sinceMs: 0,
+      source: 0,
+      supernodes: 0,
       tombstoneGraceMs: 0,
       orphanAgeMs: 0,
       keepForMs: 0,

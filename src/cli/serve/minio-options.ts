@@ -1,6 +1,7 @@
 /** Reads MINIO_OPTS, in which the systemd unit of MinIO's packages gives flags to `minio server`. */
 import { parseArgs } from "node:util";
 import { messageOf, QdfsError } from "../../core/base/errors.ts";
+import { shellCommand } from "../../core/base/shell.ts";
 
 const OPTIONS = {
   address: { type: "string" },
@@ -39,7 +40,7 @@ export function parseMinioOptions(text: string = ""): MinioOptions {
 /** Other servers may share the variables of `qdfs server`, but do not take MinIO's flags. @throws QdfsError BAD_USAGE */
 export function refuseMinioOptions(server: string, text: string | undefined): void {
   if (Object.values(parseMinioOptions(text)).every((value) => value === undefined)) return;
-  throw new QdfsError("BAD_USAGE", `MINIO_OPTS cannot be honoured by \`qdfs ${server}\``, {
+  throw new QdfsError("BAD_USAGE", `MINIO_OPTS cannot be honoured by \`${shellCommand`qdfs ${server}`}\``, {
     hint: "run `qdfs server`, which is the unit qdfs-server in the Debian package, or unset the variable",
   });
 }

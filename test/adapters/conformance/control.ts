@@ -32,6 +32,8 @@ const POLICY = {
   autoPurge: true,
   keepFreePercent: 20,
   sinceMs: 1_700_000_000_000,
+  source: 1,
+  supernodes: 5,
 };
 const NODE = {
   number: 1,
