@@ -1,8 +1,8 @@
 /** Connections to an LDAP server. This is the only file that speaks the protocol, and it loads `ldapts` at the first use. */
-import { resolveSrv } from "node:dns/promises";
 import { isIP } from "node:net";
 import { type ConnectionOptions, getCACertificates } from "node:tls";
 import type { Client, Entry as FoundEntry } from "ldapts";
+import { Semaphore } from "../../../core/base/concurrency/semaphore.ts";
 import { messageOf } from "../../../core/base/errors.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
 import type { LdapConfig } from "./config.ts";
@@ -12,6 +12,7 @@ const CONNECT_MS = 5_000;
 const ANSWER_MS = 10_000;
 /** Below the usual size limits: 500 in OpenLDAP, and 1,000 in Active Directory. */
 const PAGE_ENTRIES = 250;
+const SIZE_LIMIT_EXCEEDED = 4;
 export const NO_SUCH_OBJECT = 32;
 const RESULTS: Readonly<Record<number, string>> = {
   3: "the search took longer than the directory allows",
@@ -87,6 +88,7 @@ export class RemoteServer implements LdapServer {
     const { host, port, srvRecord } = this.#config;
     if (srvRecord === undefined) return [{ host, port }];
     const name = srvRecord === "on" ? host : `_${srvRecord}._tcp.${host}`;
+    const { resolveSrv } = await import("node:dns/promises");
     const records = await attempt(`The SRV records of ${name} cannot be read`, () => resolveSrv(name));
     const rank = (one: (typeof records)[number]): number => (one.name === this.#lastHost ? -1 : one.priority);
     return records.sort((a, b) => rank(a) - rank(b) || b.weight - a.weight).map((one) => ({ host: one.name, port: one.port }));
@@ -113,21 +115,37 @@ export class RemoteServer implements LdapServer {
       await close();
       throw error;
     }
-    return { search: (search) => attempt(`The search in ${search.base} failed`, () => searchWith(client, search)), close };
+    const paging = new Semaphore(1);
+    return {
+      // OpenLDAP keeps the state of only one paged search for each connection, and few searches need pages.
+      search: (search) =>
+        searchWith(client, search, false).catch((error: unknown) => {
+          if (!(error instanceof DirectoryFailure) || error.resultCode !== SIZE_LIMIT_EXCEEDED) throw error;
+          return paging.run(() => searchWith(client, search, true));
+        }),
+      close,
+    };
   }
 }
 
-async function searchWith(client: Client, { base, scope, filter, attributes }: Search): Promise<readonly Entry[]> {
+async function searchWith(
+  client: Client,
+  { base, scope, filter, attributes }: Search,
+  isPaged: boolean,
+): Promise<readonly Entry[]> {
+  const what = `The search in ${base} failed`;
   // The client would connect again without binding, and an anonymous search may succeed and find nothing.
-  if (!client.isBound) throw new Error("the connection was closed");
+  if (!client.isBound) throw new DirectoryFailure(`${what}: the connection was closed.`);
   // With a `sizeLimit` of its own, the client would return a truncated result as if it were complete.
-  const { searchEntries } = await client.search(base, {
-    scope,
-    filter,
-    attributes: attributes.length === 0 ? ["1.1"] : [...attributes],
-    explicitBufferAttributes: ["objectGUID"],
-    paged: scope === "sub" && { pageSize: PAGE_ENTRIES },
-  });
+  const { searchEntries } = await attempt(what, () =>
+    client.search(base, {
+      scope,
+      filter,
+      attributes: attributes.length === 0 ? ["1.1"] : [...attributes],
+      explicitBufferAttributes: ["objectGUID"],
+      paged: isPaged && { pageSize: PAGE_ENTRIES },
+    }),
+  );
   return searchEntries.map(entryOf);
 }
 

@@ -14,22 +14,29 @@ import type { Account, Searches } from "./searches.ts";
 /** People per search. This is far below the usual size limits. */
 const BATCH_PEOPLE = 100;
 const CONCURRENT_SEARCHES = 8;
+/** Each write makes all gateways read the users again, so the findings of this long are stored together. */
+const GATHER_MS = 5_000;
 
 export class PeopleCheck {
   /** The searches that the directory has refused. The check goes on with the other people. */
   readonly refusals: DirectoryFailure[] = [];
   readonly #writer: PeopleWriter;
   readonly #log: Runtime["log"];
+  readonly #clock: Runtime["clock"];
   readonly #isStopped: () => boolean;
-  readonly #writes = new Set<Promise<unknown>>();
+  readonly #writes: Promise<unknown>[] = [];
+  readonly #gathered: ((editor: PeopleEditor) => void)[] = [];
+  #flushedMs: number;
 
-  constructor(writer: PeopleWriter, log: Runtime["log"], isStopped: () => boolean) {
+  constructor(writer: PeopleWriter, { log, clock }: Pick<Runtime, "log" | "clock">, isStopped: () => boolean) {
     this.#writer = writer;
     this.#log = log;
+    this.#clock = clock;
+    this.#flushedMs = clock.monotonicMs();
     this.#isStopped = isStopped;
   }
 
-  /** Stores each finding at once. `people` must have been read before this call. @throws DirectoryFailure */
+  /** `people` must have been read before this call. Call `stored` afterwards, even if this fails. @throws DirectoryFailure */
   async run(searches: Searches, people: readonly Person[]): Promise<void> {
     const active: (readonly [Person, Account])[] = [];
     // A directory may answer an account that has lost its rights with empty results, and not with an error.
@@ -38,6 +45,7 @@ export class PeopleCheck {
       await this.#unlessRefused(async () =>
         active.push(...(await this.#activeAmong(searches, people.slice(at, at + BATCH_PEOPLE)))),
       );
+    this.#flush();
     await searches.requireBases("group");
     await forEachConcurrently(active, CONCURRENT_SEARCHES, ([person, account]) =>
       this.#unlessRefused(async () => {
@@ -48,6 +56,7 @@ export class PeopleCheck {
 
   /** Resolves when all findings are stored. @throws as a put */
   async stored(): Promise<void> {
+    this.#flush();
     await Promise.all(this.#writes);
   }
 
@@ -84,14 +93,25 @@ export class PeopleCheck {
 
   /** If the record has changed since it was read, another gateway may have newer knowledge. The next check looks again. */
   #store(person: Person, edit: (editor: PeopleEditor, current: Person) => void): void {
-    const write = this.#writer.write((editor) => {
+    this.#gathered.push((editor) => {
       const current = editor.current(person);
       if (current?.updatedAtMs === person.updatedAtMs) edit(editor, current);
     });
-    this.#writes.add(write);
+  }
+
+  #flush(): void {
+    this.#flushedMs = this.#clock.monotonicMs();
+    const edits = this.#gathered.splice(0);
+    if (edits.length === 0) return;
+    this.#writes.push(
+      this.#writer.write((editor) => {
+        for (const edit of edits) edit(editor);
+      }),
+    );
   }
 
   async #unlessRefused<Result>(search: () => Promise<Result>): Promise<Result | undefined> {
+    if (this.#clock.monotonicMs() - this.#flushedMs > GATHER_MS) this.#flush();
     try {
       return await search();
     } catch (error) {

@@ -1,17 +1,14 @@
 /** Signs the people of an LDAP directory in, and recognizes their sessions. Only a sign-in asks the directory. */
-import { QdfsError } from "../../../core/base/errors.ts";
-import { LineLimit } from "../../../core/base/line-limit.ts";
 import { DAY_MS } from "../../../core/base/units.ts";
 import { signingTimeMs } from "../../../core/cluster/time/running-time.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
 import type { Arrival } from "../condition-values.ts";
 import { denialOfSignIn } from "../managing.ts";
-import { folded, normalDn } from "../policy/dn.ts";
+import { normalDn } from "../policy/dn.ts";
 import { needsExistingTags } from "../policy/parse.ts";
 import { parseUserPolicy } from "../policy/user-dialect.ts";
 import type { TemporaryCredentials } from "../sessions.ts";
-import { SignInLimit } from "../sign-in-limit.ts";
 import { endOf, type SessionSource, type SignedIdentity, SignedSessions } from "../signed-sessions.ts";
 import type { UserDirectory } from "../user-directory.ts";
 import { mappingOf, mappingsFor } from "../users/ldap-mappings.ts";
@@ -19,16 +16,14 @@ import { type FoundPerson, isUpToDate, personOfEntry, tooManyPeople, unstoredPer
 import { type LdapHolder, type Person, SUSPENSION_REASONS, type Users } from "../users/model.ts";
 import { UsersError } from "../users/users-error.ts";
 import type { LdapConfig } from "./config.ts";
-import { DirectoryFailure, type LdapServer } from "./connection.ts";
-import { Directory, foundPerson, isPossibleName } from "./directory.ts";
+import type { LdapServer } from "./connection.ts";
+import { Directory } from "./directory.ts";
+import { PasswordCheck, wrongNameOrPassword } from "./password-check.ts";
 import { PeopleWriter } from "./people-writer.ts";
-import type { Searches } from "./searches.ts";
 import { type PersonSignIn, signInOf, tokenOf } from "./session-token.ts";
 
 /** A record is kept this much longer than a session needs it, so that few sign-ins have to write. */
 const KEPT_LONGER_MS = 7 * DAY_MS;
-/** Each sign-in holds up to two connections, and a directory that hangs must not use up the gateway's descriptors. */
-const SIGN_INS_MAX = 200;
 
 export interface WantedSignIn {
   /** As it was typed. */
@@ -48,11 +43,7 @@ export class LdapSignOn {
   readonly writer: PeopleWriter;
   readonly runtime: Runtime;
   readonly #sessions: SignedSessions<PersonSignIn>;
-  readonly #limit: SignInLimit;
-  /** Counts by entry, because a person may have several names. */
-  readonly #entryLimit: SignInLimit;
-  readonly #lines = new LineLimit(10, 1_000);
-  #signingIn = 0;
+  readonly #passwords: PasswordCheck;
 
   constructor(config: LdapConfig, source: SessionSource, runtime: Runtime, server?: LdapServer) {
     this.config = config;
@@ -60,8 +51,7 @@ export class LdapSignOn {
     this.source = source;
     this.writer = new PeopleWriter(source);
     this.runtime = runtime;
-    this.#limit = new SignInLimit(runtime.clock);
-    this.#entryLimit = new SignInLimit(runtime.clock);
+    this.#passwords = new PasswordCheck(this.directory, source, runtime);
     this.#sessions = new SignedSessions<PersonSignIn>(
       {
         parse: signInOf,
@@ -78,8 +68,7 @@ export class LdapSignOn {
    *   ServiceUnavailable, SlowDown; QdfsError OVERLOADED: too many sign-ins have failed; and as a put
    */
   async signIn({ name, password, untilMs: askedMs, policy }: WantedSignIn, arrival: Arrival): Promise<PersonSignIn> {
-    const before = await this.source.users();
-    const found = await this.#authenticate(name, password, arrival.address);
+    const { before, found } = await this.#passwords.verify(name, password, arrival.address);
     if (mappingsFor(before.users, found).length === 0)
       throw new S3Error("AccessDenied", `No policy is attached to ${found.loginName} or to any of their groups.`);
     const atMs = Math.floor(signingTimeMs(this.runtime.clock));
@@ -156,67 +145,6 @@ export class LdapSignOn {
     };
   }
 
-  /** Strangers get one answer for every refusal, and one for every failure. The log has the cause. */
-  async #authenticate(name: string, password: string, address: string): Promise<FoundPerson> {
-    if (this.#signingIn >= SIGN_INS_MAX) throw new S3Error("SlowDown", "Too many sign-ins are waiting for the directory.");
-    const takeBack = this.#limit.attempt(address, folded(name));
-    if (!isPossibleName(name) || password === "") throw wrongNameOrPassword();
-    let outcome: FoundPerson | Refusal;
-    this.#signingIn++;
-    try {
-      outcome = await this.directory.searching((searches) => this.#ask(searches, name, password, address));
-    } catch (error) {
-      if (!(error instanceof DirectoryFailure)) throw error;
-      takeBack();
-      this.#log({ why: error.message }, address);
-      throw new S3Error("ServiceUnavailable", "The LDAP directory cannot be asked now. The server's log says why.");
-    } finally {
-      this.#signingIn--;
-    }
-    if ("why" in outcome) {
-      this.#log(outcome, address);
-      throw wrongNameOrPassword();
-    }
-    takeBack();
-    return outcome;
-  }
-
-  async #ask(searches: Searches, name: string, password: string, address: string): Promise<FoundPerson | Refusal> {
-    const account = await searches.accountNamed(name);
-    const takeBack = account && this.#attemptOn(account.dn, address);
-    if (account === undefined || takeBack === undefined || account.suspension !== undefined) {
-      // This bind makes the refusal take about as long as that of a wrong password. An unknown name may be a password that was
-      // typed into the wrong field, so it is not logged.
-      await this.directory.accepts(`cn=${this.runtime.random.hex(16)},${this.config.userBases[0]}`, "none");
-      if (account === undefined) return { why: "the user filter finds no entry with that name" };
-      return {
-        dn: account.dn,
-        why: account.suspension ? SUSPENSION_REASONS[account.suspension] : "too many sign-ins have failed",
-      };
-    }
-    if (!(await this.directory.accepts(account.sentDn, password)))
-      return { dn: account.dn, why: "the directory refused the password" };
-    takeBack();
-    // Groups that the lookup account cannot read may have a Deny.
-    await searches.requireBases("group");
-    return foundPerson(account, await searches.groupsOf(account));
-  }
-
-  /** Undefined: the limit is reached. Saying so would show that two names belong to one entry. */
-  #attemptOn(dn: string, address: string): (() => void) | undefined {
-    try {
-      return this.#entryLimit.attempt(address, dn);
-    } catch (error) {
-      if (error instanceof QdfsError) return undefined;
-      throw error;
-    }
-  }
-
-  #log(refusal: Refusal, client: string): void {
-    const more = this.#lines.next(this.runtime.clock.monotonicMs());
-    if (more !== undefined) this.runtime.log.warn("an LDAP sign-in failed", { ...refusal, client, ...more });
-  }
-
   /**
    * `before` was read before the directory was asked. If the record has changed since, it may be newer than `found`, and stays.
    */
@@ -233,13 +161,4 @@ export class LdapSignOn {
     if (person === undefined) throw tooManyPeople();
     return person;
   }
-}
-
-interface Refusal {
-  readonly dn?: string;
-  readonly why: string;
-}
-
-function wrongNameOrPassword(): S3Error {
-  return new S3Error("InvalidParameterValue", "The name or the password is wrong.");
 }

@@ -93,7 +93,7 @@ export class DirectoryWatch {
   async #compare(): Promise<string | undefined> {
     const { source, directory, writer } = this.#ldap;
     const { users } = await source.users();
-    const check = new PeopleCheck(writer, this.#runtime.log, () => this.#isStopped);
+    const check = new PeopleCheck(writer, this.#runtime, () => this.#isStopped);
     try {
       await directory.searching((searches) => check.run(searches, [...(users.ldap?.people.values() ?? [])]));
     } finally {
