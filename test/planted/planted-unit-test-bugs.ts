@@ -15,6 +15,7 @@ import { DIRECT_UNIT_TEST_BUGS } from "./planted-direct-bugs.ts";
 import { DISK_BUGS } from "./planted-disk-bugs.ts";
 import { DOWNLOAD_BUGS } from "./planted-download-bugs.ts";
 import { LAYOUT_BUGS } from "./planted-layout-bugs.ts";
+import { LDAP_BUGS } from "./planted-ldap-bugs.ts";
 import { LISTING_BUGS } from "./planted-listing-bugs.ts";
 import { LOCK_UNIT_TEST_BUGS } from "./planted-lock-bugs.ts";
 import { LOW_DISK_GUARD_BUGS } from "./planted-low-disk-bugs.ts";
@@ -579,6 +580,7 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...ACCESS_GUARD_BUGS,
   ...CLAIM_UNIT_TEST_BUGS,
   ...SIGN_ON_UNIT_TEST_BUGS,
+  ...LDAP_BUGS,
   ...CACHE_UNIT_TEST_BUGS,
   ...LOCK_UNIT_TEST_BUGS,
   ...PAST_UNIT_TEST_BUGS,

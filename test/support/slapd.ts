@@ -47,7 +47,7 @@ export class Slapd {
   }
 
   /** `directory` must be empty. `ldif` has further entries, which are loaded faster than through `addPerson`. */
-  static async start(directory: string, ldif = ""): Promise<Slapd> {
+  static async start(directory: string, ldif = "", sizeLimit = "500"): Promise<Slapd> {
     if (!existsSync(PROGRAM))
       run("flock", "/var/lib/apt", "sh", "-c", "apt-get update && apt-get install -y --no-install-recommends slapd");
     const slapd = new Slapd(directory, await freePort([1]));
@@ -60,7 +60,7 @@ export class Slapd {
       "modulepath /usr/lib/ldap\nmoduleload back_mdb\nmoduleload ppolicy",
       `TLSCertificateFile ${slapd.certificate}\nTLSCertificateKeyFile ${key}`,
       // As in Active Directory, a bind with a DN and an empty password succeeds.
-      "allow bind_anon_dn\nsizelimit 500",
+      `allow bind_anon_dn\nsizelimit ${sizeLimit}`,
       `database mdb\ndbnosync\nmaxsize ${2 ** 28}\ndirectory ${data}\nsuffix ${SUFFIX}\nrootdn ${ADMIN.dn}\nrootpw ${ADMIN.password}`,
       "index objectClass,uid,member,memberUid eq\noverlay ppolicy",
       `access to attrs=userPassword by * auth\naccess to * by dn.exact=${LOOKUP.dn} read by * auth`,

@@ -8,6 +8,7 @@ import { attachLdapPolicies, detachLdapPolicies } from "../../../../src/frontend
 import { endSessionsOf } from "../../../../src/frontends/iam/users/ldap-people.ts";
 import { FakeDirectory } from "../../../support/fake-directory.ts";
 import { GROUPS, PEOPLE, passwordOf } from "../../../support/slapd.ts";
+import { World } from "../../s3/authorization/world.ts";
 import { Company, documentOf, statement, variable } from "./company.ts";
 
 const WRONG = "InvalidParameterValue: The name or the password is wrong.";
@@ -107,6 +108,28 @@ test("failures are limited for each address, also across the names of one entry,
   expect(directory.requests).not.toContain(dn);
   expect((await company.signIn("anna", undefined, {}, from)).outcome).toBe("ldap=anna");
   expect((await company.signIn("finn")).outcome).toBe("ldap=finn");
+});
+
+test("many right sign-ins from one address at once do not reach the limit of failures", async () => {
+  const names = Array.from({ length: 80 }, (_, at) => (at < 60 ? `worker${at}` : "anna"));
+  for (const name of names.slice(0, 60)) member(name);
+  const { serial } = await company.users();
+  const sessions = await Promise.all(names.map((name) => company.signIn(name, undefined, {}, { address: "192.0.2.2" })));
+  expect(sessions.map(({ outcome }) => outcome)).toEqual(names.map((name) => `ldap=${name}`));
+  expect((await company.users()).serial - serial).toBeLessThan(10);
+});
+
+test("a gateway without the directory refuses the keys and sessions of its people", async () => {
+  const [session, key, users] = [await company.signIn("anna"), await company.keyOf("anna"), await company.users()];
+  const plain = await World.start({ isSecure: false });
+  try {
+    await plain.changeUsers(() => users);
+    expect((await plain.callers.users()).get(key.accessKey, Date.now())?.name).toBe("ldap=anna");
+    for (const one of [session, key])
+      expect((await plain.send(one, { method: "GET", path: "/" })).code).toBe("InvalidAccessKeyId");
+  } finally {
+    await plain.close();
+  }
 });
 
 test("nobody signs in while their groups are unknown, and the refusal names no DN", async () => {
