@@ -51,7 +51,7 @@ export function programArguments(): readonly string[] {
   return Bun.main.startsWith("/$bunfs/") ? [] : [...process.execArgv, Bun.main];
 }
 
-/** The environment that a child process inherits. It lacks the password of the LDAP directory, which no child reads from there. */
+/** The environment that a child process inherits. It lacks the LDAP password, which no child reads from there. */
 export function inheritedEnv(): Readonly<Record<string, string | undefined>> {
   const { MINIO_IDENTITY_LDAP_LOOKUP_BIND_PASSWORD, ...others } = process.env;
   return others;

@@ -35,7 +35,7 @@ export function describeDifferences({ before, after }: { readonly before: Users;
 
 function mappingDifferences(before: Users, after: Users): string[] {
   const [old, current] = [before.ldap?.mappings, after.ldap?.mappings];
-  if (old === current) return [];
+  if (before.ldap?.mappings === after.ldap?.mappings) return [];
   return [...new Map([...(old ?? []), ...(current ?? [])])].flatMap(([key, { kind, dn }]) => {
     const details = listDifferences("policy", old?.get(key)?.policies, current?.get(key)?.policies);
     return details.length === 0 ? [] : `changed LDAP ${kind} ${dn} (${details.join(", ")})`;

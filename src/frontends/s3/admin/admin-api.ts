@@ -205,7 +205,7 @@ export class AdminApi implements AdminEndpoint {
   }
 }
 
-/** Undefined: the caller may not use the route. Service accounts and sessions may use none, except for the sign-in of a person. */
+/** Undefined: the caller may not use the route. Service accounts and sessions may use none, apart from a person's sign-in. */
 function roleOf(context: SignedContext, { openTo }: Route): "manager" | "user" | undefined {
   if (isManager(context)) return "manager";
   if (openTo === "owners of service accounts") return mayManageOwnServiceAccounts(context) ? "user" : undefined;
