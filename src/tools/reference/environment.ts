@@ -46,6 +46,7 @@ const GROUPS: Readonly<Record<string, Variables>> = {
       "defines an [OpenID Connect provider](../internals/access-behaviour.md#minios-variables-for-single-sign-on)",
     MINIO_IDENTITY_LDAP_SERVER_ADDR:
       "defines an [LDAP directory](../internals/ldap.md#minios-variables). `qdfs s3` and `qdfs user` read it, too",
+    MINIO_IDENTITY_LDAP_LOOKUP_BIND_PASSWORD: "the password of the account that searches that directory",
     MINIO_STS_DURATION: "the maximum duration of an OpenID Connect or LDAP session",
     MINIO_CONFIG_ENV_FILE: "a [file of variables](../start/one-machine.md#minios-arguments-and-variables)",
     "MINIO_SCHEME MINIO_SCHEME_FILE":

@@ -28,11 +28,12 @@ beforeAll(async () => {
   company = await Company.start(directory.config(), directory);
   const own = [statement("Allow", `home/${variable("aws:username")}`), statement("Allow", `ldap/${variable("ldap:username")}`)];
   homePolicy = await company.attach("group", directory.addGroup("staff", []), statement("Allow", "shared"), ...own);
+  member("anna");
 });
 afterAll(() => company.world.close());
 
 test("a session has the policies of its entry and of its groups as they are now, and never asks the directory", async () => {
-  const dn = member("anna");
+  const [dn] = members;
   const session = await company.signIn("anna");
   expect(session.outcome).toBe("ldap=anna");
   const [key, requests] = [await company.keyOf("anna"), directory.requests.length];
