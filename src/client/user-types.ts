@@ -105,8 +105,8 @@ export interface UserImportOptions {
 }
 
 export interface UserImportResult {
-  /** How many entries are new. */
-  readonly added: Readonly<Record<keyof UserListing, number>>;
+  /** How many entries are new. `ldapMappings` counts the people and groups of a directory that get policies, if there are any. */
+  readonly added: Readonly<Record<keyof UserListing, number>> & { readonly ldapMappings?: number };
   /** One sentence for each entry that was left out. */
   readonly leftOut: readonly string[];
   /** Who may do less than on MinIO. Only an import of MinIO's export has this field. */

@@ -134,6 +134,24 @@ export const ACCESS_GUARD_BUGS: readonly UnitTestBug[] = [
     ["a repeated import refuses its own users", "hasSameGroups && hasSameSecret(existing, user)", "false", "repeated import"],
     ["a repeated import refuses its own service accounts", "hasSameSecret(existing, account)", "false", "repeated import"],
   ]),
+  ...guardsIn("users/merge", "iam/users/import-ldap", [
+    [
+      "an import lets a directory's people escape a Deny",
+      "if (this.#lostDeny !== undefined)",
+      "if (false)",
+      "a Deny cannot arrive",
+    ],
+  ]),
+  ...guardsIn("users/merge-people", "iam/users/import-ldap", [
+    ["a restored key works although its owner may have left", ' ?? "unchecked"', "", "nothing of any session"],
+    ["a leaver's imported key goes to a successor", ' || suspension === "gone"', "", "a later person"],
+  ]),
+  ...guardsIn("users/minio-records", "iam/users/import-ldap", [
+    ["local users regain the rights that LDAP had taken", " && !usesLdap", "", "local users are disabled"],
+  ]),
+  ...guardsIn("users/minio-ldap", "iam/users/import-ldap", [
+    ["a group escapes a policy that is left out", "policies: [LEFT_OUT_NAME]", 'policies: ["readonly"]', "is denied everything"],
+  ]),
   ...guardsIn("users/sign-ins", "iam/oidc/sessions", [
     [
       "revoking a mistyped provider succeeds",

@@ -96,7 +96,11 @@ export function printImport(
   const policies = `${added.policies} ${added.policies === 1 ? "policy" : "policies"}`;
   const counts = `${formatMany(added.users, "user")}, ${formatMany(added.groups, "group")}, ${policies}`;
   if (access && !output.options.json) for (const line of describeAccess(access)) output.notice(line);
-  output.row({ added, leftOut, access }, `${verb} ${counts} and ${formatMany(added.serviceAccounts, "service account")}`);
+  const mappings = added.ldapMappings ? `, ${formatMany(added.ldapMappings, "LDAP mapping")}` : "";
+  output.row(
+    { added, leftOut, access },
+    `${verb} ${counts}${mappings} and ${formatMany(added.serviceAccounts, "service account")}`,
+  );
 }
 
 function printRows<Row extends object>(output: Output, rows: readonly Row[], columns: readonly Column<Row>[]): void {

@@ -88,7 +88,8 @@ export class MinioTakeover {
 
   #partsOf({ front, runtime, signal }: StartedCluster, client: Client, { progress, onObstacle }: MoveReport): VolumeParts {
     const { kmsKey, leaveOut: leavesOut, compat } = this.#flags;
-    const services = { kmsKey, webhooks: front?.s3.webhooks, providers: front?.s3.providers, canEncrypt: canEncrypt(client.map) };
+    const { webhooks, providers, ldap } = front?.s3 ?? {};
+    const services = { kmsKey, webhooks, providers, ldap, canEncrypt: canEncrypt(client.map) };
     const minio = { rootUser: minioKey()?.accessKey, hasRandomEtags: compat === false };
     return { ...services, ...minio, runtime, pace: new Pace(signal), progress, onObstacle, output: this.#output, leavesOut };
   }

@@ -23,8 +23,8 @@ interface Feature {
 const FEATURES: readonly Feature[] = [
   {
     subsystem: /^identity_/,
-    keys: ["server_addr", "url"],
-    why: "qdfs supports only OpenID Connect, so the users of this identity provider cannot sign in",
+    keys: ["url"],
+    why: "qdfs supports only OpenID Connect and LDAP, so the users of this identity provider cannot sign in",
   },
   { subsystem: /^policy_/, keys: ["url"], why: "a plugin decides what users may do", overridesPolicies: true },
   { subsystem: /^etcd$/, keys: ["endpoints"], why: "the current users are stored in etcd", overridesPolicies: true },
@@ -35,21 +35,51 @@ const FEATURES: readonly Feature[] = [
   },
 ];
 
-/** Returns whether the stored users have the rights that their policies say. @throws QdfsError WRONG_STATE */
-export function checkServerConfig(bytes: Buffer, onObstacle: OnObstacle, services: Services): boolean {
+export interface StoredSetup {
+  /** Whether the stored users have the rights that their policies say. */
+  readonly arePoliciesInForce: boolean;
+  /** Undefined: no directory is stored, but MinIO's variables may have named one. */
+  readonly usesLdap?: boolean | undefined;
+}
+
+/** @throws QdfsError WRONG_STATE */
+export function checkServerConfig(bytes: Buffer, onObstacle: OnObstacle, services: Services): StoredSetup {
   let arePoliciesInForce = true;
+  let usesLdap: boolean | undefined;
   for (const [name, targets] of Object.entries(requireShape(Config, jsonIn(bytes))))
     for (const [target, pairs] of Object.entries(targets)) {
       const settings = new Map(pairs.map(({ key, value }) => [key, value]));
       if (name === "api" && settings.get("root_access") === "off")
         onObstacle({ kind: "server", name: "api root_access=off", why: "the root key of qdfs always has all rights" });
       if (name === "identity_openid") checkProvider(target, settings, services, onObstacle);
+      if (name === "identity_ldap" && settings.get("server_addr")) {
+        usesLdap = settings.get("enable") !== "off";
+        if (usesLdap) checkDirectory(settings, services, onObstacle);
+      }
       const feature = FEATURES.find(({ subsystem, keys }) => subsystem.test(name) && keys.some((key) => settings.get(key)));
       if (feature === undefined || settings.get("enable") === "off") continue;
       onObstacle({ kind: "server", name, why: feature.why });
       if (feature.overridesPolicies) arePoliciesInForce = false;
     }
-  return arePoliciesInForce;
+  return { arePoliciesInForce, usesLdap };
+}
+
+/** The settings of a directory that have an effect in qdfs, and are not secret. */
+const DIRECTORY_SETTING =
+  /^(server_(addr|insecure|starttls)|srv_record_name|tls_skip_verify|lookup_bind_dn|(user_dn|group)_search_(base_dn|filter))$/;
+
+/** A directory of `mc idp ldap add` is no obstacle if the servers have one. Without groups, people would escape their Denies. */
+function checkDirectory(settings: ReadonlyMap<string, string>, { ldap }: Services, onObstacle: OnObstacle): void {
+  if (ldap !== undefined && (ldap.groupFilter !== undefined || !settings.get("group_search_filter"))) return;
+  const variable = (key: string): string => `MINIO_IDENTITY_LDAP_${key.toUpperCase()}`;
+  const assignments = [...settings].flatMap(([key, value]) =>
+    DIRECTORY_SETTING.test(key) && value !== "" && value !== "off" ? `${variable(key)}=${shellQuote(value)}` : [],
+  );
+  const secret = settings.get("lookup_bind_password")
+    ? `, and the account's password in ${variable("lookup_bind_password")}`
+    : "";
+  const why = `qdfs takes the directory from its environment or from --ldap. To keep this one, set ${assignments.join(" ")}${secret}`;
+  onObstacle({ kind: "server", name: "identity_ldap", why });
 }
 
 /** The settings of a provider that have an effect in qdfs, and are not secret. */

@@ -24,7 +24,7 @@ import type { Pace } from "./pace.ts";
 import { requireAllPools } from "./pools.ts";
 import type { PreparedContent } from "./prepared-content.ts";
 import { type Amount, type MoveProgress, sumOf } from "./progress.ts";
-import { checkServerConfig } from "./server-config.ts";
+import { checkServerConfig, type StoredSetup } from "./server-config.ts";
 import { changedMeanwhile, DirectoryBucket } from "./source-bucket.ts";
 import { recordIn, requireStorable, type StoredObject } from "./stored-object.ts";
 import { reasonOf, unsupported } from "./unreadable.ts";
@@ -64,6 +64,8 @@ export interface SurveyedBucket extends Amount {
 export interface Survey {
   readonly buckets: readonly SurveyedBucket[];
   readonly users: Users;
+  /** What changes for the users, beyond their policies. */
+  readonly userWarnings: readonly string[];
   /** The records of users and settings that were read. They follow the objects in the inventory. */
   readonly records: readonly Item[];
   /** The versions whose content is in separate files. */
@@ -116,8 +118,12 @@ class MetadataPass {
       else if (!isLink) await this.#skipBucket(bucket);
     }
     const fingerprint = this.#fingerprint.finish();
-    const arePoliciesInForce = await this.#checkServer();
-    const users = await readUsers({ ...this.#parts, arePoliciesInForce, readRecord: (path) => this.#read(path) }, onObstacle);
+    const stored = await this.#checkServer();
+    const usesLdap = this.#parts.ldap?.isFromMinio || stored.usesLdap;
+    const userWarnings: string[] = [];
+    const onWarning = (text: string): void => void userWarnings.push(text);
+    const source = { ...this.#parts, ...stored, usesLdap, onWarning };
+    const users = await readUsers({ ...source, readRecord: (path) => this.#read(path) }, onObstacle);
     for (const item of this.#records) this.#inventory.add(item);
     this.#inventory.sync();
     let unfinishedUploads = 0;
@@ -126,6 +132,7 @@ class MetadataPass {
     return {
       buckets,
       users,
+      userWarnings,
       records: this.#records,
       ...counts,
       hasEncryptedObjects: this.#hasEncryptedObjects,
@@ -169,18 +176,18 @@ class MetadataPass {
     });
   }
 
-  async #checkServer(): Promise<boolean> {
+  async #checkServer(): Promise<StoredSetup> {
     const { drives, onObstacle } = this.#parts;
     try {
       const record = await readSteadily(this.#parts, SERVER_CONFIG, async () => {
         const object = readVoted(drives, SERVER_CONFIG);
         return isGone(object) ? undefined : await recordIn(object);
       });
-      if (record === undefined) return true;
+      if (record === undefined) return { arePoliciesInForce: true };
       return checkServerConfig(decryptedRecord(SERVER_CONFIG, record, this.#parts.kmsKey), onObstacle, this.#parts);
     } catch (error) {
       onObstacle({ kind: "server", name: "config.json", why: reasonOf(error) });
-      return false;
+      return { arePoliciesInForce: false };
     }
   }
 

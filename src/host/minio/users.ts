@@ -2,8 +2,10 @@
 import * as v from "valibot";
 import { parseJson } from "../../core/base/json.ts";
 import type { Runtime } from "../../core/ports.ts";
+import { normalDn } from "../../frontends/iam/policy/dn.ts";
 import { mergeUsers } from "../../frontends/iam/users/merge.ts";
-import { fromMinio, MINIO_RECORDS, type MinioRecords } from "../../frontends/iam/users/minio-records.ts";
+import { LEFT_OUT_POLICY } from "../../frontends/iam/users/minio-ldap.ts";
+import { fromMinio, ldapRecordsIn, MINIO_RECORDS, type MinioRecords } from "../../frontends/iam/users/minio-records.ts";
 import { type NamedPolicy, NO_USERS, type ProviderRules, type Users } from "../../frontends/iam/users/model.ts";
 import { isSamePolicy, policyNamed } from "../../frontends/iam/users/named-policies.ts";
 import { IAM } from "./directory.ts";
@@ -15,8 +17,6 @@ import { jsonIn } from "./server-config.ts";
 import { damaged, reasonOf, unsupported } from "./unreadable.ts";
 import { type FoundPath, walkIfThere } from "./walk.ts";
 
-/** Temporary credentials and their policies are not copied: programs get new ones when they expire. */
-const IGNORED = /^(format\.json$|sts\/|policydb\/sts-users\/)/;
 const KIND_OF_FOLDER: Readonly<Record<string, keyof MinioRecords>> = {
   users: "users",
   "service-accounts": "serviceAccounts",
@@ -24,6 +24,7 @@ const KIND_OF_FOLDER: Readonly<Record<string, keyof MinioRecords>> = {
   policies: "policies",
   "policydb/users": "userPolicies",
   "policydb/groups": "groupPolicies",
+  "policydb/sts-users": "personPolicies",
 };
 
 const Deleted = v.object({ deleted: v.literal(true) });
@@ -57,10 +58,6 @@ const RevocationClaim = v.object({ siloParentRevocation: TimeNs });
 const ServiceCredentials = v.object({ sessionToken: v.string(), parentUser: v.string() });
 const Claims = v.record(v.string(), v.unknown());
 const WrappedPolicy = v.object({ Policy: v.looseObject({}) });
-const LEFT_OUT_POLICY = JSON.stringify({
-  Version: "2012-10-17",
-  Statement: [{ Sid: "LeftOutOfTheMoveFromMinIO", Effect: "Deny", Action: "*", Resource: "*" }],
-});
 const SILO_POLICY_NAME = "consolereadonly";
 const SILO_POLICY = {
   Version: "2012-10-17",
@@ -76,6 +73,9 @@ export interface UsersSource {
   readonly runtime: Pick<Runtime, "clock" | "random">;
   /** False if something other than the stored policies decided what users may do. */
   readonly arePoliciesInForce: boolean;
+  /** See `MinioSetup`. */
+  readonly usesLdap?: boolean | undefined;
+  readonly onWarning?: ((text: string) => void) | undefined;
   readonly providers?: readonly ProviderRules[] | undefined;
   /** Undefined: the record was deleted, and only stale drives have it. */
   readRecord(path: string): Promise<Buffer | undefined>;
@@ -94,7 +94,13 @@ export function userRecordsIn(root: string): readonly FoundPath[] {
 }
 
 function userRecordsOn(drives: Drives): readonly FoundPath[] {
-  return [...walkIfThere(drives, IAM)].filter(({ kind, path }) => kind !== "stray" && !IGNORED.test(path.slice(IAM.length + 1)));
+  return [...walkIfThere(drives, IAM)].filter(({ kind, path }) => kind !== "stray" && !isIgnored(path.slice(IAM.length + 1)));
+}
+
+/** Temporary credentials are not copied, because programs get new ones. Nor are their policies, unless they belong to a DN. */
+function isIgnored(path: string): boolean {
+  if (path.startsWith("policydb/sts-users/")) return normalDn(path.slice("policydb/sts-users/".length)) === undefined;
+  return path === "format.json" || path.startsWith("sts/");
 }
 
 /** A user whose rights cannot be reproduced is reported, and is returned disabled and without any policy or group. */
@@ -107,6 +113,7 @@ export async function readUsers(source: UsersSource, onObstacle: OnObstacle): Pr
     serviceAccounts: new Map(),
     userPolicies: new Map(),
     groupPolicies: new Map(),
+    personPolicies: new Map(),
   };
   let areRightsKnown = source.arePoliciesInForce;
   let isSilo = false;
@@ -133,15 +140,17 @@ export async function readUsers(source: UsersSource, onObstacle: OnObstacle): Pr
   const nowMs = runtime.clock.wallMs();
   const inForce = withoutRevoked(records, revisionOf, rootUser);
   const complete = policyNames.includes(SILO_POLICY_NAME) ? inForce : withSiloPolicy(inForce, isSilo, onObstacle);
-  const converted = fromMinio(complete, rootUser, nowMs, "in MINIO_ROOT_USER");
+  const converted = fromMinio(complete, nowMs, { rootUser, howToNameRoot: "in MINIO_ROOT_USER", usesLdap: source.usesLdap });
+  for (const warning of converted.warnings ?? []) source.onWarning?.(warning);
   const context = { nowMs, random: runtime.random, isS3Key: (name: string) => name === rootUser };
   const merged = mergeUsers(NO_USERS, converted.users, context);
   for (const text of [...converted.leftOut, ...merged.leftOut]) {
-    const [, name = "", why = text] = /^(the [a-z ]+ "(?:[^"\\]|\\.)*"): (.*)$/s.exec(text) ?? [];
+    const [, name = "", why = text] = /^(the [a-zA-Z ]+ "(?:[^"\\]|\\.)*"): (.*)$/s.exec(text) ?? [];
     onObstacle({ kind: "user", name, why });
   }
   const isKept = (name: string) => areRightsKnown && merged.users.users.has(name);
-  const kept = mergeUsers(NO_USERS, withOthersDisabled(converted.users, isKept), context).users;
+  const known = areRightsKnown ? converted.users : withoutMappings(converted.users);
+  const kept = mergeUsers(NO_USERS, withOthersDisabled(known, isKept), context).users;
   if (!source.providers?.length) return kept;
   // A token that names a left-out policy would escape its Deny, or get the built-in policy that it has replaced.
   const standIns = policyNames
@@ -153,6 +162,10 @@ export async function readUsers(source: UsersSource, onObstacle: OnObstacle): Pr
 function hasSamePolicy(all: Users, wanted: NamedPolicy | undefined): boolean {
   const found = wanted && policyNamed(all, wanted.name);
   return wanted !== undefined && found !== undefined && isSamePolicy(found.text, wanted.text);
+}
+
+function withoutMappings(all: Users): Users {
+  return { ...all, ldap: all.ldap && { ...all.ldap, mappings: new Map() } };
 }
 
 function withOthersDisabled(all: Users, isKept: (name: string) => boolean): Users {
@@ -169,7 +182,7 @@ function withOthersDisabled(all: Users, isKept: (name: string) => boolean): User
 function placeOf(path: string): Place {
   const [, folder = "", name = ""] =
     /^(users|service-accounts|groups|policies)\/(.+)\/(?:identity|members|policy)\.json$/s.exec(path) ??
-    /^(policydb\/(?:users|groups))\/(.+)\.json$/s.exec(path) ??
+    /^(policydb\/(?:users|groups|sts-users))\/(.+)\.json$/s.exec(path) ??
     [];
   return { kind: KIND_OF_FOLDER[folder], name };
 }
@@ -195,7 +208,8 @@ function addRecord(records: Records, { kind, name }: Place, json: unknown): Revi
       return { revokedBefore, memberGrants };
     }
     case "userPolicies":
-    case "groupPolicies": {
+    case "groupPolicies":
+    case "personPolicies": {
       const { policy, updatedAt } = requireShape(StoredMapping, json);
       records[kind].set(name, { policy });
       return { updatedAt };
@@ -219,6 +233,7 @@ function withSiloPolicy(records: MinioRecords, isSilo: boolean, onObstacle: OnOb
   const mappings = [
     ...records.users.keys().map((name) => records.userPolicies.get(name)),
     ...records.groups.keys().map((name) => records.groupPolicies.get(name)),
+    ...ldapRecordsIn(records, undefined).holders.map(({ mapping }) => mapping),
   ];
   const isAttached = mappings.some((mapping) => mapping?.policy.split(",").some((name) => name.trim() === SILO_POLICY_NAME));
   if (!isAttached) return records;

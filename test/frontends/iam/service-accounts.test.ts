@@ -65,8 +65,8 @@ describe.each([
 test("the limits of a key from MinIO count as a manager's", () => {
   const [none, entry] = [new Map(), { secretKey: "a-secret-key", status: "off", name: "", description: "" }];
   const serviceAccounts = new Map([["key", { ...entry, parent: "anna", claims: { "sa-policy": "inherited-policy" } }]]);
-  const rest = { policies: none, groups: none, userPolicies: none, groupPolicies: none };
-  const moved = fromMinio({ ...rest, users: new Map([["anna", entry]]), serviceAccounts }, undefined, 0).users;
+  const rest = { policies: none, groups: none, userPolicies: none, groupPolicies: none, personPolicies: none };
+  const moved = fromMinio({ ...rest, users: new Map([["anna", entry]]), serviceAccounts }, 0).users;
   expect(() => set("anna", { isEnabled: true })(mergeUsers(NO_USERS, moved, context).users, context)).toThrow("only a manager");
 });
 

@@ -154,9 +154,14 @@ export class MinioWriter {
     this.record(`iam/policies/${name}/policy.json`, { Version: 1, Policy: policyOf(...statements) });
   }
 
-  serviceAccount(accessKey: string, parentUser: string, policy?: object, more = {}): void {
+  serviceAccount(accessKey: string, parentUser: string, policy?: object, more = {}, moreClaims = {}): void {
     const sessionPolicy = policy && Buffer.from(JSON.stringify(policy)).toString("base64");
-    const claims = { parent: parentUser, "sa-policy": policy ? "embedded-policy" : "inherited-policy", sessionPolicy };
+    const claims = {
+      parent: parentUser,
+      "sa-policy": policy ? "embedded-policy" : "inherited-policy",
+      sessionPolicy,
+      ...moreClaims,
+    };
     const sessionToken = `e30.${Buffer.from(JSON.stringify(claims)).toString("base64url")}.x`;
     const credentials = { accessKey, secretKey: `${accessKey}-secret`, sessionToken, status: "on", parentUser, ...more };
     this.record(`iam/service-accounts/${accessKey}/identity.json`, { credentials });

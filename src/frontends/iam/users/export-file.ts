@@ -5,8 +5,11 @@ import { parseJson } from "../../../core/base/json.ts";
 import { isZip, unzip } from "../../../core/base/zip/zip.ts";
 import { USERS_TEXT_BYTES_MAX } from "../../../core/limits.ts";
 import { ENTRIES } from "./encoding.ts";
-import { type ConvertedUsers, fromMinio, MINIO_RECORDS, type MinioRecords } from "./minio-records.ts";
-import type { Users } from "./model.ts";
+import { LDAP_ENTRIES } from "./ldap-encoding.ts";
+import { ldapMappings } from "./ldap-mappings.ts";
+import { keyOwners } from "./ldap-people.ts";
+import { type ConvertedUsers, fromMinio, ldapRecordsIn, MINIO_RECORDS, type MinioRecords } from "./minio-records.ts";
+import { mappingKey, type Users } from "./model.ts";
 import { decodePolicies } from "./stored-policies.ts";
 
 const FORMAT = "qdfs-users-1";
@@ -23,12 +26,20 @@ const ExportFile = v.object({
   serviceAccounts: v.array(v.strictObject({ ...ENTRIES.serviceAccount, ...Secret })),
   keyLocks: v.optional(v.array(v.strictObject(ENTRIES.keyLock))),
   reviewedPolicies: v.optional(v.array(v.strictObject(ENTRIES.reviewedPolicy))),
+  ldap: v.optional(
+    v.strictObject({
+      mappings: v.array(v.strictObject(LDAP_ENTRIES.mapping)),
+      people: v.array(v.strictObject({ ...LDAP_ENTRIES.person, groups: v.array(v.string()) })),
+    }),
+  ),
 });
 
 export function exportFile(all: Users): Uint8Array {
   const { users, groups, policies, serviceAccounts, keyLocks } = all;
   const withoutUnknownSecret = <Entry extends { readonly needsSecret?: boolean | undefined }>(entry: Entry): Entry =>
     entry.needsSecret ? { ...entry, secretKey: "" } : entry;
+  // The salt of the sessions is left out, and so are the people who have nothing but a session.
+  const [mappings, people] = [ldapMappings(all), keyOwners(all).map((person) => ({ ...person, keptUntilMs: 0 }))];
   const file = {
     format: FORMAT,
     users: [...users.values()].map(withoutUnknownSecret),
@@ -36,6 +47,7 @@ export function exportFile(all: Users): Uint8Array {
     policies: [...policies.values()],
     serviceAccounts: [...serviceAccounts.values()].map(withoutUnknownSecret),
     keyLocks,
+    ...(mappings.length + people.length > 0 && { ldap: { mappings, people } }),
   };
   return Buffer.from(`${JSON.stringify(file, undefined, 1)}\n`);
 }
@@ -45,7 +57,8 @@ export function parseExportFile(bytes: Uint8Array, rootUser: string | undefined,
   if (isZip(bytes)) {
     const records = recordsIn(unzip(bytes, USERS_TEXT_BYTES_MAX));
     const lacksExpiry = [...records.serviceAccounts.values()].some(({ expiration }) => expiration === undefined);
-    return { ...fromMinio(records, rootUser, nowMs), warnings: lacksExpiry ? [NO_EXPIRY] : [] };
+    const { warnings = [], ...converted } = fromMinio(records, nowMs, { rootUser });
+    return { ...converted, warnings: lacksExpiry ? [...warnings, NO_EXPIRY] : warnings };
   }
   if (rootUser !== undefined) throw new QdfsError("BAD_USAGE", "--root-user applies only to an export from MinIO");
   const file = checked(ExportFile, parseJson(new TextDecoder().decode(bytes)), "the file");
@@ -61,6 +74,9 @@ export function parseExportFile(bytes: Uint8Array, rootUser: string | undefined,
     policies: byName(decodePolicies(file), ({ name }) => name),
     serviceAccounts: byName(file.serviceAccounts, ({ accessKey }) => accessKey),
     keyLocks: file.keyLocks,
+    ...(file.ldap && {
+      ldap: { salt: "", mappings: byName(file.ldap.mappings, mappingKey), people: byName(file.ldap.people, ({ name }) => name) },
+    }),
   };
   return { users, leftOut: [] };
 }
@@ -73,14 +89,19 @@ function recordsIn(files: ReadonlyMap<string, Buffer>): MinioRecords {
     if (typeof json !== "object" || Array.isArray(json)) throw notAnExport(`${path} is missing, or is not a JSON object`);
     return new Map(Object.entries(json ?? {}).map(([key, record]) => [key, checked(schema, record, `${key} in ${path}`)]));
   };
-  return {
+  const records = {
     policies: read("policies", MINIO_RECORDS.policies),
     users: read("users", MINIO_RECORDS.users),
     groups: read("groups", MINIO_RECORDS.groups),
     serviceAccounts: read("svcaccts", MINIO_RECORDS.serviceAccounts),
     userPolicies: read("user_mappings", MINIO_RECORDS.userPolicies),
     groupPolicies: read("group_mappings", MINIO_RECORDS.groupPolicies),
+    personPolicies: new Map(),
   };
+  const { holders, keys } = ldapRecordsIn(records, undefined);
+  // Without LDAP, nothing in the last file lasts.
+  if (holders.length + keys.length === 0 && !files.has("iam-assets/stsuser_mappings.json")) return records;
+  return { ...records, personPolicies: read("stsuser_mappings", MINIO_RECORDS.personPolicies) };
 }
 
 /** The error names only the field, because its value may be a secret. */

@@ -1,11 +1,16 @@
 /** Remembers what imports of MinIO's directory have stored, so that a later one does not bring back what was deleted. Pure. */
-import type { Users } from "./model.ts";
+import { dnKey } from "../policy/dn.ts";
+import type { LdapHolder, Users } from "./model.ts";
 
 const KINDS = { policies: "policy", groups: "group", users: "user", serviceAccounts: "service account" } as const;
 
 /** The name of an entry in `Users.imported`, and in messages. */
 export function entryName(kind: string, name: string): string {
   return `${kind} ${JSON.stringify(name)}`;
+}
+
+export function mappingName({ kind, dn }: LdapHolder): string {
+  return entryName(`LDAP ${kind}`, dnKey(dn));
 }
 
 /** The entries of `source` that `target` has got from an import, and has no more. */
@@ -23,5 +28,6 @@ export function withImportNoted(merged: Users, source: Users): Users {
 
 function entriesOf(all: Users): Set<string> {
   const fields = ["policies", "groups", "users", "serviceAccounts"] as const;
-  return new Set(fields.flatMap((field) => [...all[field].keys()].map((name) => entryName(KINDS[field], name))));
+  const local = fields.flatMap((field) => [...all[field].keys()].map((name) => entryName(KINDS[field], name)));
+  return new Set([...local, ...(all.ldap?.mappings.values().map(mappingName) ?? [])]);
 }

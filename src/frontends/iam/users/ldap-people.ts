@@ -40,12 +40,13 @@ export function findPerson({ ldap }: Users, typed: string): Person | undefined {
 }
 
 /**
- * An ID survives a renaming, and is never used again. Without one, the DN decides, unless the person has been found missing and
- * the entry is newer than the record.
+ * An ID survives a renaming, and is never used again. Without one, the DN decides, unless the entry is newer than the record,
+ * and the person has been found missing or comes from an import or a restore.
  */
 export function isEntryOf(person: Person, entry: Entry): boolean {
   if (person.entryId !== undefined) return person.entryId === entry.entryId;
-  const isSuccessor = person.suspension === "gone" && (entry.entryCreatedAtMs ?? 0) > person.createdAtMs;
+  const mayHaveLeft = person.suspension === "gone" || person.suspension === "unchecked";
+  const isSuccessor = mayHaveLeft && (entry.entryCreatedAtMs ?? 0) > person.createdAtMs;
   return !isSuccessor && dnKey(person.dn) === dnKey(entry.dn);
 }
 
@@ -200,14 +201,20 @@ export class PeopleEditor {
 }
 
 /** An encoded login name has no "=", so nobody else can have this name. */
-function withoutName(person: Person): Person {
+export function withoutName(person: Person): Person {
   return { ...person, name: `${LDAP}=former=${person.id.slice(-16)}`, suspension: person.suspension ?? "unchecked" };
 }
 
+/** The people who have a key or a reserved access key. */
+export function keyOwners({ ldap, serviceAccounts, keyLocks = [] }: Users): readonly Person[] {
+  const names = new Set([...serviceAccounts.values(), ...keyLocks].map(({ user }) => user));
+  return [...(ldap?.people.values() ?? [])].filter(({ name }) => names.has(name));
+}
+
 /** The people who have no key, no reserved access key and no session. */
-export function unusedAmong({ ldap, serviceAccounts, keyLocks = [] }: Users, nowMs: number): readonly Person[] {
-  const owners = new Set([...serviceAccounts.values(), ...keyLocks].map(({ user }) => user));
-  return [...(ldap?.people.values() ?? [])].filter(({ name, keptUntilMs }) => keptUntilMs < nowMs && !owners.has(name));
+export function unusedAmong(all: Users, nowMs: number): readonly Person[] {
+  const owners = new Set(keyOwners(all));
+  return [...(all.ldap?.people.values() ?? [])].filter((person) => person.keptUntilMs < nowMs && !owners.has(person));
 }
 
 export function editPeople(edit: (editor: PeopleEditor) => void): Change {

@@ -1,8 +1,10 @@
 /** Converts MinIO's records of users, groups, policies and service accounts, wherever they were read from. Pure. */
 import * as v from "valibot";
 import { parseJson } from "../../../core/base/json.ts";
+import { normalDn } from "../policy/dn.ts";
 import { ROOT_USER } from "./changes.ts";
 import { locksFor } from "./key-locks.ts";
+import { convertMappings, ldapWarnings, type MinioKey, ownersOf } from "./minio-ldap.ts";
 import { type Group, MINIO_ID_PREFIX, type NamedPolicy, type ServiceAccount, type User, type Users } from "./model.ts";
 import { BUILT_IN_POLICIES } from "./named-policies.ts";
 
@@ -16,6 +18,7 @@ export const MINIO_RECORDS = {
   groups: v.object({ status: Status, members: v.nullish(v.array(v.string()), []) }),
   serviceAccounts: v.object({
     parent: v.string(),
+    groups: v.nullish(v.array(v.string()), []),
     secretKey: v.string(),
     status: Status,
     name: v.nullish(v.string(), ""),
@@ -27,6 +30,8 @@ export const MINIO_RECORDS = {
   }),
   userPolicies: Mapping,
   groupPolicies: Mapping,
+  /** The policies of the owners of temporary credentials. Only those of LDAP outlast a session. */
+  personPolicies: Mapping,
 } as const;
 
 /** The records of each kind, by name or access key. */
@@ -46,18 +51,23 @@ export interface ConvertedUsers {
 const BlankPolicy = v.strictObject({ Version: v.literal(""), Statement: v.null() });
 
 /** Claims that show that the owner of a service account came from LDAP or OpenID, even if a user has the same name. */
-const EXTERNAL_CLAIMS = ["ldapUser", "ldapUsername", "sub", "roleArn"];
+const OPENID_CLAIMS = ["sub", "roleArn"];
+const EXTERNAL_CLAIMS = ["ldapUser", "ldapUsername", ...OPENID_CLAIMS];
 
-/**
- * `rootUser`: the name of MinIO's root user, which its records do not tell apart from a removed or an external user.
- * `howToNameRoot` completes the advice for service accounts of an unknown owner.
- */
-export function fromMinio(
-  records: MinioRecords,
-  rootUser: string | undefined,
-  nowMs: number,
-  howToNameRoot = "with --root-user",
-): ConvertedUsers {
+/** What MinIO's records do not say. */
+export interface MinioSetup {
+  /** The name of MinIO's root user, which its records do not tell apart from a removed or an external user. */
+  readonly rootUser?: string | undefined;
+  /** Completes the advice for service accounts of an unknown owner. */
+  readonly howToNameRoot?: string;
+  /** Undefined: MinIO's settings do not tell, so it has used LDAP if any record is about a directory. */
+  readonly usesLdap?: boolean | undefined;
+}
+
+export function fromMinio(records: MinioRecords, nowMs: number, setup: MinioSetup = {}): ConvertedUsers {
+  const { rootUser, howToNameRoot = "with --root-user" } = setup;
+  const ofLdap = ldapRecordsIn(records, rootUser);
+  const usesLdap = setup.usesLdap ?? ofLdap.holders.length + ofLdap.keys.length > 0;
   const times = { createdAtMs: nowMs, updatedAtMs: nowMs };
   const policies = new Map<string, NamedPolicy>();
   for (const [name, document] of records.policies)
@@ -69,23 +79,27 @@ export function fromMinio(
   };
   const users = new Map<string, User>();
   const common = { id: MINIO_ID_PREFIX, sessionEpoch: 0, ...times };
-  for (const [name, { secretKey, status }] of records.users)
-    users.set(name, { name, secretKey, isEnabled: isOn(status), policies: attached(records.userPolicies.get(name)), ...common });
+  for (const [name, { secretKey, status }] of records.users) {
+    const isEnabled = isOn(status) && !usesLdap;
+    users.set(name, { name, secretKey, isEnabled, policies: attached(records.userPolicies.get(name)), ...common });
+  }
   const groups = new Map<string, Group>();
   for (const [name, { status, members }] of records.groups) {
     const group = { name, isEnabled: isOn(status), members: members.filter((member) => users.has(member)) };
     groups.set(name, { ...group, policies: attached(records.groupPolicies.get(name)), updatedAtMs: nowMs });
   }
-  const leftOut: string[] = [];
+  const holders = ofLdap.holders.map(({ mapping, ...holder }) => ({ ...holder, policies: attached(mapping) }));
+  const mapped = convertMappings(holders, policies, nowMs);
+  const people = ownersOf(ofLdap.keys, nowMs);
+  const leftOut = [...mapped.leftOut];
   const serviceAccounts = new Map<string, ServiceAccount>();
   for (const [accessKey, record] of records.serviceAccounts) {
     const { parent, secretKey, status, name } = record;
     const description = record.description.replace(/\p{Cc}+/gu, " "); // MinIO allows line breaks
     const isOfRoot = parent === rootUser && !records.users.has(parent) && !records.users.has(ROOT_USER);
-    const limits =
-      isOfRoot || records.users.has(parent) || isExternal(record.claims)
-        ? limitsOf(record)
-        : unknownParent(parent, howToNameRoot);
+    const person = people.get(accessKey);
+    const problem = person ? undefined : problemOfOwner(record, isOfRoot || records.users.has(parent), howToNameRoot);
+    const limits = problem ?? limitsOf(record);
     if (typeof limits === "string") {
       leftOut.push(`the service account ${JSON.stringify(accessKey)}: ${limits}`);
       continue;
@@ -99,7 +113,7 @@ export function fromMinio(
         policies: ["readwrite"],
         ...common,
       });
-    const owner = { user: isOfRoot ? ROOT_USER : parent, userId: common.id };
+    const owner = { user: isOfRoot ? ROOT_USER : (person?.name ?? parent), userId: (person ?? common).id };
     serviceAccounts.set(accessKey, {
       accessKey,
       secretKey,
@@ -113,8 +127,25 @@ export function fromMinio(
   }
   // MinIO does not record who has set a limit, and lets only administrators change one.
   const keyLocks = locksFor(serviceAccounts.values());
-  const converted: Users = { serial: 0, users, groups, policies, serviceAccounts, keyLocks };
-  return { users: converted, leftOut };
+  const ldap = { salt: "", mappings: mapped.mappings, people: new Map(people.values().map((one) => [one.name, one])) };
+  const converted: Users = { serial: 0, users, groups, policies: mapped.policies, serviceAccounts, keyLocks, ldap };
+  const disabled = [...records.users].flatMap(([name, { status }]) => (usesLdap && isOn(status) ? name : []));
+  return { users: converted, leftOut, warnings: ldapWarnings(ofLdap.keys, disabled) };
+}
+
+/** The mappings and keys that belong to DNs. Early releases also allowed such names for local users and groups. */
+export function ldapRecordsIn(records: MinioRecords, rootUser: string | undefined) {
+  const isDn = (name: string): boolean => normalDn(name) !== undefined;
+  const holders = [
+    ...[...records.groupPolicies].map(([dn, mapping]) => ({ kind: "group" as const, dn, mapping })),
+    ...[...records.personPolicies].map(([dn, mapping]) => ({ kind: "user" as const, dn, mapping })),
+  ].filter(({ kind, dn }) => isDn(dn) && !(kind === "group" && records.groups.has(dn)));
+  const keys = [...records.serviceAccounts].flatMap(([accessKey, { parent, groups, claims }]): MinioKey[] => {
+    const isLocal = parent === rootUser || records.users.has(parent);
+    if (!isDn(parent) || isLocal || hasAny(claims, OPENID_CLAIMS)) return [];
+    return [{ accessKey, parent, groups, typedName: claims?.ldapUsername }];
+  });
+  return { holders, keys };
 }
 
 /** Restores a policy as its author wrote it. MinIO stores an empty `Action` beside `NotAction`, and the resource `*` as `**`. */
@@ -126,15 +157,18 @@ function policyText(document: unknown): string {
   });
 }
 
-function isExternal(claims: MinioServiceAccount["claims"]): boolean {
-  return EXTERNAL_CLAIMS.some((claim) => claim in (claims ?? {}));
+function hasAny(claims: MinioServiceAccount["claims"], names: readonly string[]): boolean {
+  return names.some((name) => name in (claims ?? {}));
 }
 
 function isOn(status: string): boolean {
   return status === "enabled" || status === "on";
 }
 
-function unknownParent(parent: string, howToNameRoot: string): string {
+function problemOfOwner({ parent, claims }: MinioServiceAccount, isKnown: boolean, howToNameRoot: string): string | undefined {
+  if (hasAny(claims, EXTERNAL_CLAIMS))
+    return "it belongs to a user of an external identity provider. Create a user for the program that needs it";
+  if (isKnown) return undefined;
   return `its owner ${JSON.stringify(parent)} is not among the users. If that is MinIO's root user, name it ${howToNameRoot}`;
 }
 
@@ -144,8 +178,6 @@ function limitsOf({
   sessionPolicy,
   claims,
 }: MinioServiceAccount): Pick<ServiceAccount, "expiresAtMs" | "policy"> | string {
-  if (isExternal(claims))
-    return "it belongs to a user of an external identity provider. Create a user for the program that needs it";
   const atMs = expiration ? Date.parse(expiration) : 0;
   if (Number.isNaN(atMs)) return `its expiry ${JSON.stringify(expiration)} is not a time`;
   // MinIO writes "never" as the start of 1970 or of the year 1. Any other time in the past must stay expired.

@@ -10,6 +10,8 @@ import { type Loss, lossesOf, restoringStatements } from "../policy/minio-rights
 import { listOf, type Policy, type Statement } from "../policy/parse.ts";
 import { parseUserPolicy, withClaims } from "../policy/user-dialect.ts";
 import { ROOT_USER } from "./changes.ts";
+import { ldapMappings, mappingsFor } from "./ldap-mappings.ts";
+import { keyOwners } from "./ldap-people.ts";
 import { membershipsOf, type ProviderRules, type Users } from "./model.ts";
 import { policyNamed } from "./named-policies.ts";
 import { configuredPolicies } from "./sign-ins.ts";
@@ -28,19 +30,32 @@ export function narrowedUsers(all: Users): readonly NarrowedRights[] {
   const memberships = membershipsOf(all);
   const keysByUser = Map.groupBy(all.serviceAccounts.values(), ({ user }) => user);
   const compare = cachedComparison(all);
-  return [...all.users.values()].flatMap(({ name: user, policies }) => {
+  const keysOf = (user: string, names: readonly string[], compareWith: typeof compare): readonly NarrowedRights[] => {
+    const ofUser = compareWith(names);
+    const adminActions = user === ROOT_USER ? ["admin:*"] : adminActionsIn(ofUser.own);
+    return (keysByUser.get(user) ?? []).flatMap(({ accessKey, policy }) => {
+      const title = `the key ${quoted(accessKey)} of the user ${quoted(user)}`;
+      const ofKey = policy === undefined ? { ...ofUser, own: [] } : compareWith(names, policy);
+      const lost = policy === undefined || adminActions.length === 0 ? adminActions : adminActionsIn(ofKey.own);
+      return [...described(title, ofKey), ...adminOfKey(title, lost)].map((one) => ({ user, accessKey, ...one }));
+    });
+  };
+  const ofHolder = (user: string, subject: string, comparison: Comparison): readonly NarrowedRights[] =>
+    [...described(subject, comparison), ...adminOfUser(subject, comparison.own)].map((one) => ({ user, ...one }));
+  const local = [...all.users.values()].flatMap(({ name: user, policies }) => {
     const ofGroups = (memberships.get(user) ?? []).flatMap((group) => all.groups.get(group)?.policies ?? []);
     const names = distinct([...policies, ...ofGroups]).sort();
-    const [subject, ofUser] = [`the user ${quoted(user)}`, compare(names)];
-    const adminActions = user === ROOT_USER ? ["admin:*"] : adminActionsIn(ofUser.own);
-    const ofKeys = (keysByUser.get(user) ?? []).flatMap(({ accessKey, policy }) => {
-      const title = `the key ${quoted(accessKey)} of ${subject}`;
-      const ofKey = policy === undefined ? { ...ofUser, own: [] } : compare(names, policy);
-      const lost = policy === undefined || adminActions.length === 0 ? adminActions : adminActionsIn(ofKey.own);
-      return [...described(title, ofKey), ...adminOfKey(title, lost)].map((one) => ({ accessKey, ...one }));
-    });
-    return [...described(subject, ofUser), ...adminOfUser(subject, ofUser.own), ...ofKeys].map((one) => ({ user, ...one }));
+    return [...ofHolder(user, `the user ${quoted(user)}`, compare(names)), ...keysOf(user, names, compare)];
   });
+  const compareForAnybody = cachedComparison(all, ANY_CLAIMS);
+  const mapped = ldapMappings(all).flatMap(({ kind, dn, policies }) =>
+    ofHolder(dn, `the LDAP ${kind} ${quoted(dn)}`, compareForAnybody(policies)),
+  );
+  const ofPeople = keyOwners(all).flatMap((person) => {
+    const names = distinct(mappingsFor(all, person).flatMap(({ policies }) => policies)).sort();
+    return keysOf(person.name, names, compareForAnybody);
+  });
+  return [...local, ...mapped, ...ofPeople];
 }
 
 /** Compares each policy that a token can select. Which of them a token combines is not known. */

@@ -1,6 +1,6 @@
 /** Importing users: from MinIO's ZIP file, and from an export of qdfs. */
 import { expect, test } from "bun:test";
-import { crc32, deflateRawSync } from "node:zlib";
+import { deflateRawSync } from "node:zlib";
 import { unzip } from "../../../../src/core/base/zip/zip.ts";
 import { parseUserPolicy } from "../../../../src/frontends/iam/policy/user-dialect.ts";
 import {
@@ -18,26 +18,11 @@ import { listingOf } from "../../../../src/frontends/iam/users/listing.ts";
 import { mergeUsers } from "../../../../src/frontends/iam/users/merge.ts";
 import { NO_USERS } from "../../../../src/frontends/iam/users/model.ts";
 import { POLICY, runtime } from "./fixtures.ts";
+import { zip } from "./minio-zip.ts";
 
 const CONTEXT = { nowMs: Date.UTC(2030, 0), random: runtime.random, isS3Key: (name: string) => name === "a-key" };
 const WIDE = POLICY.replace("photos/*", "*");
 const UNKNOWN = { Version: "2012-10-17", Statement: [{ Effect: "Deny", Action: ["s3:Levitate"], Resource: ["arn:aws:s3:::*"] }] };
-
-function zip(files: Record<string, unknown>): Buffer {
-  const [parts, directory] = [[], []];
-  for (const [file, value] of Object.entries(files)) {
-    const [name, content] = [Buffer.from(`iam-assets/${file}.json`), Buffer.from(JSON.stringify(value))];
-    const [packed, entry] = [deflateRawSync(content), Buffer.alloc(46)];
-    const fields = { 0: 0x02014b50, 10: 8, 16: crc32(content), 20: packed.length, 24: content.length, 28: name.length };
-    for (const [at, field] of Object.entries({ ...fields, 42: Buffer.concat(parts).length })) entry.writeUInt32LE(field, +at);
-    parts.push(Buffer.from("PK\x03\x04".padEnd(30, "\0")), packed);
-    directory.push(entry, name);
-  }
-  const end = Buffer.from("PK\x05\x06".padEnd(22, "\0"));
-  end.writeUInt16LE(directory.length / 2, 10);
-  end.writeUInt32LE(Buffer.concat(parts).length, 16);
-  return Buffer.concat([...parts, ...directory, end]);
-}
 
 const user = (status = "enabled") => ({ secretKey: "a-secret-key", status });
 const account = (more = {}) => ({
