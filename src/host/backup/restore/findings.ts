@@ -6,6 +6,7 @@ import { formatMany } from "../../../core/base/units.ts";
 import { SecurityMode } from "../../../core/wire/generated/messages.ts";
 import { parsePolicy } from "../../../frontends/iam/policy/parse.ts";
 import { subjectsNamedIn } from "../../../frontends/iam/provider-roles.ts";
+import { ldapMappings, mappingOf } from "../../../frontends/iam/users/ldap-mappings.ts";
 import type { ProviderSummary, Users } from "../../../frontends/iam/users/model.ts";
 import { indexOf, isSameValue, NOUNS } from "../../provisioning/entries.ts";
 import { userEntries } from "../../provisioning/stored-entries.ts";
@@ -119,6 +120,8 @@ export function identityWarnings(
     .filter((key) => !present.rootKeys.some((own) => own.accessKey === key));
   const strangers = isSameStore ? [] : strangersIn(stores, usersAfter);
   const ownProviders = isSameStore ? [] : providersOnlyIn(present, saved).map(({ name }) => name);
+  const savedUsers = usersIn(saved);
+  const ownMappings = isSameStore ? [] : ldapMappings(usersAfter).filter((one) => mappingOf(savedUsers, one) === undefined);
   return [
     withUsers &&
       areMissing &&
@@ -136,6 +139,12 @@ export function identityWarnings(
       `this store has users or keys of its own, whose rights also apply to the restored files: ${someOf(strangers)}`,
     ownProviders.length > 0 &&
       `this store has OpenID Connect providers of its own, whose sessions may also reach the restored files: ${someOf(ownProviders)}`,
+    ownMappings.length > 0 &&
+      `this store has LDAP mappings of its own, whose rights also apply to the restored files: ${someOf(ownMappings.map(({ dn }) => dn))}`,
+    withUsers &&
+      !isSameStore &&
+      savedUsers.ldap !== undefined &&
+      "the settings of the LDAP directory are not restored (see --ldap). The keys of its people work once a gateway has found their entries there",
     ...(withUsers ? providersOnlyIn(saved, present) : []).map(
       ({ name, issuer, clientId }) =>
         `the OpenID Connect provider ${JSON.stringify(name)} and its sessions are not restored. If people still use it, configure it under that name, with the issuer ${JSON.stringify(issuer)} and the client ID ${JSON.stringify(clientId)} (see --oidc)`,

@@ -5,14 +5,14 @@
 import { dnKey } from "../../../frontends/iam/policy/dn.ts";
 import type { ChangeContext } from "../../../frontends/iam/users/changes.ts";
 import { type MergedUsers, mergeUsers } from "../../../frontends/iam/users/merge.ts";
-import { type Group, membershipsOf, type Users } from "../../../frontends/iam/users/model.ts";
-import { type Entry, indexOf, isSameValue, type Kind } from "../../provisioning/entries.ts";
+import { type Group, type LdapHolder, membershipsOf, type Users } from "../../../frontends/iam/users/model.ts";
+import { type Entry, indexOf, isLdapKind, isSameValue, type Kind } from "../../provisioning/entries.ts";
 import { userEntries } from "../../provisioning/stored-entries.ts";
 
 export interface YieldRules {
   /** Whether an entry of the store is only as a file has declared it, or as an earlier restore has left it. */
   mayYield(entry: Entry): boolean;
-  /** Whether the saved store once had this user or service account, which the backup lacks. */
+  /** Whether the saved store once had this user, service account or LDAP mapping, which the backup lacks. */
   wasRemoved(entry: Entry): boolean;
 }
 
@@ -21,6 +21,10 @@ type EntryIds = ReadonlySet<string>;
 
 function idOf(kind: Kind, name: string): string {
   return `${kind} ${name}`;
+}
+
+function idOfMapping({ kind, dn }: LdapHolder): string {
+  return idOf(`ldap-${kind}s`, dnKey(dn));
 }
 
 /** Adds the saved users to those of the store, in place of the entries that yield. */
@@ -32,7 +36,7 @@ export function replaceDeclared(present: Users, saved: Users, rules: YieldRules,
   const isSuperseded = (entry: Entry): boolean =>
     entry.kind === "users" || entry.kind === "service-accounts"
       ? isSavedKey(entry.name) || rules.wasRemoved(entry)
-      : findSaved(entry.kind, entry.name) !== undefined;
+      : findSaved(entry.kind, entry.name) !== undefined || (isLdapKind(entry.kind) && rules.wasRemoved(entry));
   const candidates = entries.filter((entry) => !own.has(idOf(entry.kind, entry.name)) && isSuperseded(entry));
   const mergeWithout = (yielding: readonly Entry[]): MergedUsers => {
     const kept = without(present, new Set(yielding.map(({ kind, name }) => idOf(kind, name))));
@@ -58,6 +62,8 @@ function ownEntries(present: Users, saved: Users, rules: YieldRules): EntryIds {
       for (const member of group.members) if (!savedMembers.has(member)) own.add(idOf("users", member));
     } else if (twin !== undefined && hasSameRights(group, twin)) own.add(idOf("groups", group.name));
   }
+  for (const [key, mapping] of present.ldap?.mappings ?? [])
+    if (isSameValue(mapping.policies, saved.ldap?.mappings.get(key)?.policies)) own.add(idOfMapping(mapping));
   for (const id of restoredKeys(present, saved)) own.add(id);
   return own;
 }
@@ -85,17 +91,17 @@ function without(all: Users, yielding: EntryIds): Users {
   const groups = staying("groups", all.groups).map(
     ([name, group]) => [name, { ...group, members: group.members.filter((member) => users.has(member)) }] as const,
   );
-  const mappings = [...(all.ldap?.mappings ?? [])].filter(([, { kind, dn }]) => !yielding.has(idOf(`ldap-${kind}s`, dnKey(dn))));
+  const { ldap } = all;
+  const stays = (owner: string): boolean => users.has(owner) || ldap?.people.has(owner) === true;
+  const mappings = new Map(ldap?.mappings.entries().filter(([, mapping]) => !yielding.has(idOfMapping(mapping))));
   return {
     ...all,
-    ...(all.ldap && { ldap: { ...all.ldap, mappings: new Map(mappings) } }),
+    ...(ldap && { ldap: { ...ldap, mappings } }),
     users,
     groups: new Map(groups),
     policies: new Map(staying("policies", all.policies)),
-    serviceAccounts: new Map(staying("service-accounts", all.serviceAccounts).filter(([, { user }]) => users.has(user))),
-    keyLocks: all.keyLocks?.filter(
-      ({ accessKey, user }) => users.has(user) && !yielding.has(idOf("service-accounts", accessKey)),
-    ),
+    serviceAccounts: new Map(staying("service-accounts", all.serviceAccounts).filter(([, { user }]) => stays(user))),
+    keyLocks: all.keyLocks?.filter(({ accessKey, user }) => stays(user) && !yielding.has(idOf("service-accounts", accessKey))),
   };
 }
 

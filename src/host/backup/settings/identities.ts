@@ -21,7 +21,7 @@ export interface IdentityPlan {
   /** The saved keys that the store lacks. */
   readonly keys: readonly SavedKey[];
   /** How many entries of each kind the store lacks. */
-  readonly added: Readonly<Record<"users" | "groups" | "policies" | "serviceAccounts", number>>;
+  readonly added: MergedUsers["added"];
   /** What cannot be restored, each with the reason. */
   readonly leftOut: readonly string[];
   /** The users that the store has if this plan is carried out. */
@@ -99,8 +99,9 @@ export async function planIdentities(
   const isEnabledHere = (accessKey: string): boolean => before.serviceAccounts.get(accessKey)?.isEnabled === true;
   const disabled = hasSavedRoot ? [] : enabledRootAccounts(usersIn(saved)).filter((accessKey) => !isEnabledHere(accessKey));
   const merged = merge(before, saved, { rules, disabled }, context);
-  const countKeys = ({ users, serviceAccounts }: Users): number => users.size + serviceAccounts.size;
-  const changesUsers = Object.values(merged.added).some(Boolean) || countKeys(merged.users) < countKeys(before);
+  const count = ({ users, serviceAccounts, ldap }: Users): number =>
+    users.size + serviceAccounts.size + (ldap?.mappings.size ?? 0);
+  const changesUsers = Object.values(merged.added).some(Boolean) || count(merged.users) < count(before);
   const applyTo = (stored: Users): Users => merge(stored, saved, { rules, disabled }, context).users;
   return { ...merged, keys, rules, disabled, applyTo, changesUsers, leftOut: [...leftOut, ...merged.leftOut] };
 }

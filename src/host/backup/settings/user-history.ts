@@ -8,7 +8,7 @@ import { claimOf, type ProvisionRecord, standingOf } from "../../../frontends/bu
 import type { RestoreRecord } from "../../../frontends/buckets/restore-record.ts";
 import type { ServiceAccount, User, Users } from "../../../frontends/iam/users/model.ts";
 import type { ProvisionedState } from "../../provisioning/compare.ts";
-import type { Entry } from "../../provisioning/entries.ts";
+import { type Entry, fieldsOf, isDefault, isLdapKind } from "../../provisioning/entries.ts";
 import { userEntries } from "../../provisioning/stored-entries.ts";
 import type { YieldRules } from "./declared-users.ts";
 import { removedIn, secretsByName, usersIn } from "./identities.ts";
@@ -76,6 +76,7 @@ export class UserHistory implements YieldRules {
   }
 
   wasRemoved(entry: Entry): boolean {
+    if (isLdapKind(entry.kind)) return this.#wasRestored(entry) || this.#savedFileHad(entry);
     if (entry.kind !== "users" && entry.kind !== "service-accounts") return false;
     return this.#removed.has(entry.name) || this.#savedStoreKnew(entry.kind, entry.name, entry.values["secret-key"] ?? "");
   }
@@ -98,6 +99,13 @@ export class UserHistory implements YieldRules {
       .map(({ name }) => name);
   }
 
+  #savedFileHad(entry: Entry): boolean {
+    const record = this.#savedRecord;
+    if (record === undefined) return false;
+    const rights = [...fieldsOf(entry)].filter(([field, value]) => field !== "absent" && !isDefault(field, value));
+    return rights.every(([field, value]) => standingOf(record, claimOf(record, entry.kind, entry.name, field, value)) !== "new");
+  }
+
   #savedStoreKnew(kind: KeyKind, name: string, secret: string): boolean {
     if (this.#savedSecrets.get(name) === secret || this.#wasRestored([name, secret])) return true;
     const record = this.#savedRecord;
@@ -110,8 +118,10 @@ export class UserHistory implements YieldRules {
 
 function workingKeys(all: Users, nowMs: number): readonly { kind: KeyKind; name: string; secretKey: string }[] {
   const works = ({ isEnabled, needsSecret }: User | ServiceAccount): boolean => isEnabled && !needsSecret;
+  // A suspension does not count, because the next check of the directory may end it.
+  const isAdmitted = (owner: string): boolean => all.users.get(owner)?.isEnabled ?? all.ldap?.people.has(owner) === true;
   const accounts = [...all.serviceAccounts.values()].filter(
-    (one) => works(one) && all.users.get(one.user)?.isEnabled && (one.expiresAtMs === 0 || nowMs < one.expiresAtMs),
+    (one) => works(one) && isAdmitted(one.user) && (one.expiresAtMs === 0 || nowMs < one.expiresAtMs),
   );
   return [
     ...[...all.users.values()].filter(works).map(({ name, secretKey }) => ({ kind: "users" as const, name, secretKey })),
