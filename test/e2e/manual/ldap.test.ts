@@ -55,5 +55,9 @@ test.if(HAS_SLAPD)("docs/guides/ldap.md connects a directory, gives rights and k
   expect(await guide.run(`qdfs user detach design --ldap-group cn=DESIGN,${GROUPS}`)).toContain(
     "ldap=anna still has design directly",
   );
+  // A local user of the same name shares nothing with the person.
+  await guide.run("qdfs user add anna; qdfs user attach readonly writeonly --user anna; qdfs user detach writeonly --user anna");
+  expect(await guide.run("qdfs user ls")).toMatch(/^anna +enabled +readonly +-$.*^ldap=anna +active/ms);
+  expect(await failure("qdfs user can anna PutObject reports/a")).toContain("exit 4");
   expect(await guide.run("qdfs user can ldap=anna PutObject reports/a")).toContain("yes");
 });

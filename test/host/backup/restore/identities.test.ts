@@ -13,6 +13,7 @@ import {
   setUserEnabled,
   updateServiceAccount,
 } from "../../../../src/frontends/iam/users/changes.ts";
+import { attachLdapPolicies, mappingOf } from "../../../../src/frontends/iam/users/ldap-mappings.ts";
 import { NO_USERS } from "../../../../src/frontends/iam/users/model.ts";
 import { BUILT_IN_POLICIES } from "../../../../src/frontends/iam/users/named-policies.ts";
 import { situationOf } from "../../../../src/host/backup/restore/situation.ts";
@@ -125,6 +126,17 @@ test.each([
   await until(register.update(() => own));
   await until(restoreProvisionRecord(client, settingsWith(WITH_RECORD), NO_USERS));
   expect((await until(register.read())).value).toMatchObject(expected);
+});
+
+test.each([
+  ["that only a file has declared yields to the saved one", true, "readonly", 0],
+  ["that somebody has changed here stays", false, "readwrite", 1],
+])("an LDAP mapping %s", (_, isDeclared, policy, leftOutCount) => {
+  const group = { kind: "group", dn: "cn=Design,dc=org" } as const;
+  const mapped = (name: string) => attachLdapPolicies(group, [name])(NO_USERS, CONTEXT);
+  const rules = { mayYield: () => isDeclared, wasRemoved: () => false };
+  const { users, leftOut } = replaceDeclared(mapped("readwrite"), mapped("readonly"), rules, CONTEXT);
+  expect([mappingOf(users, group)?.policies, leftOut.length]).toEqual([[policy], leftOutCount]);
 });
 
 test("a declared user that was put into a group here stays in it, so that it escapes no Deny", () => {
