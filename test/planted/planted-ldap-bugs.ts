@@ -77,4 +77,13 @@ export const LDAP_BUGS: readonly UnitTestBug[] = [
     ["a person makes keys for another", "if (named !== undefined && !call.isManager)", "if (false)", "only their own"],
     ["a person lists the keys of another", "    if (!call.isManager) throw notManager();", "", "only their own"],
   ]),
+  ...disabledGuards("src/host/backup/settings/user-history.ts", "test/host/backup/restore/ldap.test.ts", [
+    [
+      "a mapping of an older generation outlives its detachment",
+      "this.#wasRestored(entry) || this.#savedFileHad(entry)",
+      "this.#savedFileHad(entry)",
+      "a newer generation",
+    ],
+    ["an old file brings a detached mapping back", " || this.#savedFileHad(entry)", "", "a declared mapping"],
+  ]),
 ];

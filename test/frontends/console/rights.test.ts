@@ -6,7 +6,7 @@ import { CALLS } from "../../../src/frontends/console/calls.ts";
 import { serveConsole } from "../../../src/frontends/console/serve.ts";
 import { S3Keys } from "../../../src/frontends/iam/keys/s3-keys.ts";
 import { addServiceAccount, addToGroup, attachPolicies } from "../../../src/frontends/iam/users/changes.ts";
-import { importPerson } from "../../../src/frontends/iam/users/ldap-people.ts";
+import { storePerson } from "../iam/ldap/stored-person.ts";
 import { TestProvider } from "../iam/oidc/test-provider.ts";
 import { RIGHTS_CASES, type RightsCase } from "./rights-cases.ts";
 import { allow, deny, ROOT_KEY, SharedConsole, secretOf, userWith, Visitor } from "./shared-console.ts";
@@ -66,7 +66,7 @@ beforeAll(async () => {
     userWith("anna", allow(["GetObject"])),
     addToGroup("staff", ["anna"]),
     keyOf("anna", "key-of-anna"),
-    importPerson({ loginName: "carl", dn: "uid=carl,dc=org", groups: [] }),
+    storePerson({ loginName: "carl", dn: "uid=carl,dc=org", groups: [] }),
     userWith("nobody"),
     userWith("fixed-secret", { Effect: "Deny", Action: "admin:CreateUser" }),
     userWith("all-of-s3", allow(["*"])),

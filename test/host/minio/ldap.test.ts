@@ -56,6 +56,7 @@ test("the mappings and keys are read and counted, with a warning for each change
   expect(warnings).toContain('they arrive disabled: "local"');
   expect(warnings).toContain("only on servers that have its MINIO_IDENTITY_LDAP_* variables");
   expect(warnings).toContain(`the LDAP group "${STAFF}" may do less than on MinIO, because it lacks s3:DeleteObjectVersion`);
+  expect(warnings).toContain('\nthe user "ldap=anna" may do less than on MinIO');
 });
 
 test.each([

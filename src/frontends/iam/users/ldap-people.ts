@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { LDAP_PEOPLE_MAX } from "../../../core/limits.ts";
-import { dnKey, folded, normalDn } from "../policy/dn.ts";
+import { dnKey, folded } from "../policy/dn.ts";
 import type { Change, ChangeContext } from "./changes.ts";
 import { ldapStateOf, MINIO_ID_PREFIX, type Person, type Suspension, type Users } from "./model.ts";
 import { subjectName } from "./sign-ins.ts";
@@ -104,12 +104,12 @@ export class PeopleEditor {
   }
 
   /** Undefined: there is no room. */
-  add(found: FoundPerson, isFromMinio: boolean, takesName = true): Person | undefined {
+  add(found: FoundPerson, isFromMinio: boolean): Person | undefined {
     if (this.#people.size >= LDAP_PEOPLE_MAX) return undefined;
     const { nowMs, random } = this.#context;
     const blank = unstoredPerson(found, isFromMinio);
     const person = { ...blank, id: blank.id + random.hex(16), createdAtMs: nowMs, updatedAtMs: nowMs };
-    return takesName || !this.#people.has(person.name) ? this.#takeName(person) : this.#set(withoutName(person));
+    return this.#takeName(person);
   }
 
   /** `found` must have a name that no other entry of the directory has. */
@@ -232,15 +232,6 @@ export function endSessionsOf(name: string): Change {
     if (person === undefined) throw new UsersError("NoSuchUser", `${JSON.stringify(name)} has no session and no key`);
     return editPeople((editor) => editor.endSessions(person))(before, context);
   };
-}
-
-/** Stores a person whom a move or a restore brings, unless the entry has a record. Whoever has the name already keeps it. */
-export function importPerson(found: FoundPerson & { readonly isFromMinio?: boolean }): Change {
-  return editPeople((editor) => {
-    const [dn = found.dn, ...groups] = [found.dn, ...found.groups].map((one) => normalDn(one) ?? one);
-    if (editor.ofEntry(found) ?? editor.add({ ...found, dn, groups: groups.sort() }, found.isFromMinio === true, false)) return;
-    throw tooManyPeople();
-  });
 }
 
 export function tooManyPeople(): UsersError {

@@ -52,8 +52,11 @@ export function narrowedUsers(all: Users): readonly NarrowedRights[] {
     ofHolder(dn, `the LDAP ${kind} ${quoted(dn)}`, compareForAnybody(policies)),
   );
   const ofPeople = keyOwners(all).flatMap((person) => {
-    const names = distinct(mappingsFor(all, person).flatMap(({ policies }) => policies)).sort();
-    return keysOf(person.name, names, compareForAnybody);
+    const own = mappingsFor(all, person);
+    const names = distinct(own.flatMap(({ policies }) => policies)).sort();
+    // Several mappings together can lose a right that none of them loses alone.
+    const combined = own.length > 1 ? described(`the user ${quoted(person.name)}`, compareForAnybody(names)) : [];
+    return [...combined.map((one) => ({ user: person.name, ...one })), ...keysOf(person.name, names, compareForAnybody)];
   });
   return [...local, ...mapped, ...ofPeople];
 }

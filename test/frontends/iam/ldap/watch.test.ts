@@ -5,12 +5,13 @@ import { providerFindings } from "../../../../src/core/doctor/providers.ts";
 import { DirectoryFailure } from "../../../../src/frontends/iam/ldap/connection.ts";
 import { DirectoryWatch } from "../../../../src/frontends/iam/ldap/watch.ts";
 import { addServiceAccount } from "../../../../src/frontends/iam/users/changes.ts";
-import { editPeople, importPerson, personOfEntry } from "../../../../src/frontends/iam/users/ldap-people.ts";
+import { editPeople, personOfEntry } from "../../../../src/frontends/iam/users/ldap-people.ts";
 import { serviceAccountsOf } from "../../../../src/frontends/iam/users/model.ts";
 import { ldapMetrics } from "../../../../src/frontends/s3/ldap-metrics.ts";
 import { FakeDirectory } from "../../../support/fake-directory.ts";
 import { GROUPS, PEOPLE } from "../../../support/slapd.ts";
 import { Company, statement, variable } from "./company.ts";
+import { storePerson } from "./stored-person.ts";
 
 const directory = new FakeDirectory();
 let company: Company;
@@ -138,7 +139,7 @@ test("an imported person gets the ID of their entry, or joins the record that ha
   ]) {
     const key = { accessKey: `moved-${loginName}`, secretKey: "long-enough" };
     const addKey = (all, context) => addServiceAccount(personOfEntry(all, { dn }).name, key.accessKey, key)(all, context);
-    await company.world.changeUsers(importPerson({ loginName, dn, groups: [], suspension: "unchecked" }), addKey);
+    await company.world.changeUsers(storePerson({ loginName, dn, groups: [], suspension: "unchecked" }), addKey);
     expect(await company.writable(key, folder)).toEqual([]);
     await company.watch.check();
     expect(await company.writable(key, folder)).toEqual([folder]);
@@ -212,7 +213,7 @@ test("a slow check does not undo what another gateway has found meanwhile", asyn
 
 test("a person is forgotten once they have neither a key nor a session", async () => {
   const [{ name }, visitor] = [await employee(), { loginName: "visitor", dn: directory.addPerson("visitor"), groups: [] }];
-  await company.world.changeUsers(importPerson(visitor));
+  await company.world.changeUsers(storePerson(visitor));
   await company.attach("user", directory.addPerson("guest"), statement("Allow", "shared"));
   await company.signIn("guest");
   for (const _ of [1, 2]) await company.watch.check();
