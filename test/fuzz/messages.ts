@@ -255,6 +255,8 @@ export const clusterMap: fc.Arbitrary<ClusterMap> = fc
         keepForMs: 0,
         autoPurge: false,
         keepFreePercent: 0,
+        source: 0,
+        supernodes: 0,
       },
       nodes: nodes.map((node) => ({
         number: node,

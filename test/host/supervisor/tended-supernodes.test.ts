@@ -24,7 +24,8 @@ function createMachine({ identity = undefined, takenPorts = [] }) {
     serverOf: () => ({ serving: true, isDue: true, end() {}, seeDisk() {} }),
     start,
   });
-  const tend = (...members) => further.tend({}, { nodes: [], members, supernodes: members.map(({ address }) => address) });
+  const tend = (...members) =>
+    further.tend({}, { policy: {}, nodes: [], members, supernodes: members.map(({ address }) => address) });
   return { directory, joined, start, tend };
 }
 
