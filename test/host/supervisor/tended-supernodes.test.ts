@@ -9,6 +9,7 @@ const newDir = temporaryDirs();
 const FIRST = { number: 1, diskId: "s1", address: "h:7000" };
 const SECOND = { number: 2, diskId: "s2", address: "h:7001" };
 const JOINED = { diskId: "s2", clusterId: "c" };
+const OWN = { name: "h", directories: ["/1", "/2"] };
 
 /** A machine that wants a second SuperNode, and has one disk for it. */
 function createMachine({ identity = undefined, takenPorts = [] }) {
@@ -18,7 +19,7 @@ function createMachine({ identity = undefined, takenPorts = [] }) {
   const joined = Promise.withResolvers();
   const start = mock(() => joined.promise);
   const further = new FurtherSuperNodes({
-    options: { list: [{}], own: { name: "h" }, port: 7000, superNodes: { takenPorts }, secret() {}, say() {} },
+    options: { list: [OWN], own: OWN, port: 7000, superNodes: { takenPorts }, secret() {}, say() {} },
     state: { directories: [disk], record: { superNodes: 2, superNodeIn: "/1" }, update() {}, refresh() {} },
     log: { note() {} },
     serverOf: () => ({ serving: true, isDue: true, end() {}, seeDisk() {} }),
