@@ -49,6 +49,10 @@ export const LDAP_BUGS: readonly UnitTestBug[] = [
   ]),
   ...guardsIn("iam/user-directory", "watch", [
     ["the keys of a leaver work", "if (person.suspension !== undefined) return undefined;", "", "employeeType"],
+    ["a new DN ends a Deny", ".concat(this.#lastingDenies(person))", "", "with another DN"],
+  ]),
+  ...guardsIn("iam/users/ldap-mappings", "watch", [
+    ["a later person inherits the policies of the DN", "!earlier.includes(policy)", "true", "a later person with the same DN"],
   ]),
   ...guardsIn("iam/sessions", "sign-on", [
     ["a limited session makes unlimited keys", " || session.policy !== undefined)", ")", "only an unlimited"],

@@ -9,7 +9,7 @@ import { needsExistingTags, type Statement } from "./policy/parse.ts";
 import { withUsualClaimsOnly } from "./policy/unreviewed.ts";
 import { parseUserPolicy, withClaims } from "./policy/user-dialect.ts";
 import type { AttachedPolicy, UserRights } from "./policy/user-rights.ts";
-import { mappingsFor } from "./users/ldap-mappings.ts";
+import { mappingsFor, policiesOfFormerDns, policiesOfPredecessor } from "./users/ldap-mappings.ts";
 import {
   type Group,
   isFromMinio,
@@ -142,6 +142,7 @@ export class UserDirectory {
       .flatMap(({ kind, dn, policies }) =>
         policies.map((policy) => this.#policy(policy, `the LDAP ${kind} ${dn}`, isFromMinio(person))),
       )
+      .concat(this.#lastingDenies(person))
       .map((policy) => this.#readFor(person, policy));
     const policies = [...new Set(mappings.flatMap((mapping) => mapping.policies))].sort();
     const known: KnownUser = {
@@ -159,6 +160,20 @@ export class UserDirectory {
     };
     this.#people.set(person, known);
     return known;
+  }
+
+  /** A Deny outlasts the renaming or the move of its entry, and its replacement by a new one. An Allow does not. */
+  #lastingDenies(person: Person): readonly AttachedPolicy[] {
+    const denying = (policy: string, holder: string): AttachedPolicy => {
+      const { title, statements } = this.#policy(policy, holder, isFromMinio(person));
+      return { title, statements: statements.filter(({ effect }) => effect === "Deny") };
+    };
+    return [
+      ...policiesOfFormerDns(this.users, person).map(({ kind, dn, policy }) =>
+        denying(policy, `the LDAP ${kind} whose DN was ${dn}`),
+      ),
+      ...policiesOfPredecessor(this.users, person).map((policy) => denying(policy, `the earlier LDAP user ${person.dn}`)),
+    ];
   }
 
   /** The statements with the person's names and groups put in. */

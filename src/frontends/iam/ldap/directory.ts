@@ -6,7 +6,7 @@ import type { LdapHolder } from "../users/model.ts";
 import { UsersError } from "../users/users-error.ts";
 import type { LdapConfig } from "./config.ts";
 import { DirectoryFailure, type LdapServer, RemoteServer } from "./connection.ts";
-import { type Account, Searches } from "./searches.ts";
+import { type Account, type GroupEntry, Searches } from "./searches.ts";
 
 const NAME_LENGTH_MAX = 256;
 
@@ -44,7 +44,7 @@ export class Directory {
   groupsOf(dn: string): Promise<readonly string[]> {
     return this.searching(async (searches) => {
       const account = await searches.accountAt(dn);
-      return account === undefined ? [] : await searches.groupsOf(account);
+      return account === undefined ? [] : foundPerson(account, await searches.groupsOf(account)).groups;
     });
   }
 
@@ -108,6 +108,7 @@ export function isPossibleName(name: string): boolean {
   return name.trim() !== "" && name.length <= NAME_LENGTH_MAX && !/[\p{Cc}\p{Cs}]/u.test(name);
 }
 
-export function foundPerson({ names, sentDn, ...account }: Account, groups: readonly string[]): FoundPerson {
-  return { ...account, groups };
+export function foundPerson({ names, sentDn, ...account }: Account, groups: readonly GroupEntry[]): FoundPerson {
+  const groupIds = groups.flatMap(({ entryId }) => entryId ?? []).sort();
+  return { ...account, groups: groups.map(({ dn }) => dn).sort(), ...(groupIds.length > 0 && { groupIds }) };
 }

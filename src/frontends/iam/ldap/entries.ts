@@ -9,8 +9,9 @@ export interface Entry {
   readonly attributes: ReadonlyMap<string, readonly string[]>;
 }
 
+export const ID_ATTRIBUTES: readonly string[] = ["entryUUID", "objectGUID"];
 /** Most of these are operational attributes, which a directory sends only if it is asked for them by name. */
-export const STATE_ATTRIBUTES: readonly string[] = `entryUUID objectGUID createTimestamp userAccountControl accountExpires
+export const STATE_ATTRIBUTES: readonly string[] = `createTimestamp userAccountControl accountExpires
   pwdAccountLockedTime pwdStartTime pwdEndTime shadowExpire nsAccountLock krbPrincipalExpiration`.split(/\s+/);
 
 const ACCOUNT_DISABLED = 2;

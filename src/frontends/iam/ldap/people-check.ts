@@ -4,8 +4,9 @@
  */
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import type { Runtime } from "../../../core/ports.ts";
+import { unboundPolicies } from "../users/ldap-mappings.ts";
 import { type FoundPerson, isEntryOf, isUpToDate, type PeopleEditor, personName } from "../users/ldap-people.ts";
-import { type Person, SUSPENSION_REASONS, type Suspension } from "../users/model.ts";
+import { type LdapMapping, type Person, SUSPENSION_REASONS, type Suspension } from "../users/model.ts";
 import { DirectoryFailure } from "./connection.ts";
 import { foundPerson } from "./directory.ts";
 import type { PeopleWriter } from "./people-writer.ts";
@@ -50,6 +51,17 @@ export class PeopleCheck {
     await forEachConcurrently(active, CONCURRENT_SEARCHES, ([person, account]) =>
       this.#unlessRefused(async () => {
         if (!this.#isStopped()) this.#update(person, foundPerson(account, await searches.groupsOf(account)));
+      }),
+    );
+  }
+
+  /** Finds the IDs of the entries to which policies have been attached since the last check. @throws DirectoryFailure */
+  async bind(searches: Searches, mappings: readonly LdapMapping[]): Promise<void> {
+    const unbound = mappings.filter((mapping) => unboundPolicies(mapping).length > 0);
+    await forEachConcurrently(unbound, CONCURRENT_SEARCHES, (mapping) =>
+      this.#unlessRefused(async () => {
+        const entryId = this.#isStopped() ? undefined : await searches.idAt(mapping);
+        if (entryId !== undefined) this.#gathered.push((editor) => editor.bind(mapping, entryId));
       }),
     );
   }

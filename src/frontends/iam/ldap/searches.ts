@@ -1,19 +1,21 @@
 /** The searches of the lookup account, over one connection. Each throws a DirectoryFailure unless its result is complete. */
 import { folded, isWithin, normalDn } from "../policy/dn.ts";
 import type { FoundPerson } from "../users/ldap-people.ts";
-import type { Person } from "../users/model.ts";
+import type { LdapHolder, Person } from "../users/model.ts";
 import type { LdapConfig } from "./config.ts";
 import { DirectoryFailure, type LdapConnection, NO_SUCH_OBJECT } from "./connection.ts";
-import { createdAtMsOf, type Entry, entryIdOf, filterForId, loginNamesOf, STATE_ATTRIBUTES, suspensionOf } from "./entries.ts";
+import { createdAtMsOf, type Entry, entryIdOf, filterForId, ID_ATTRIBUTES, loginNamesOf, STATE_ATTRIBUTES, suspensionOf } from "./entries.ts";
 import { anyOf, escapedValue, filled, forAnyName, type NameTerm, nameTermsIn } from "./filters.ts";
 
 /** A person's entry, before its groups have been searched. */
-export interface Account extends Omit<FoundPerson, "groups"> {
+export interface Account extends Omit<FoundPerson, "groups" | "groupIds"> {
   /** The DN as the directory spells it. */
   readonly sentDn: string;
   /** All login names. It is empty if the lookup account cannot read them. */
   readonly names: readonly string[];
 }
+
+export type GroupEntry = Pick<FoundPerson, "dn" | "entryId">;
 
 export class Searches {
   readonly #config: LdapConfig;
@@ -59,12 +61,18 @@ export class Searches {
     return entry && this.#accountIn(entry);
   }
 
-  /** The sorted DNs of the person's groups. A group counts if it lists any of the person's names. */
-  async groupsOf({ names, sentDn }: Account): Promise<readonly string[]> {
+  /** A group counts if it lists any of the person's names. */
+  async groupsOf({ names, sentDn }: Account): Promise<readonly GroupEntry[]> {
     const { groupBases, groupFilter } = this.#config;
     if (groupFilter === undefined || names.length === 0) return [];
-    const groups = await this.#below(groupBases, anyOf(names.map((name) => filled(groupFilter, name, sentDn))), []);
-    return groups.map(({ dn }) => normalDn(dn) ?? dn).sort();
+    const groups = await this.#below(groupBases, anyOf(names.map((name) => filled(groupFilter, name, sentDn))), ID_ATTRIBUTES);
+    return groups.map((entry) => ({ dn: normalDn(entry.dn) ?? entry.dn, entryId: entryIdOf(entry) }));
+  }
+
+  /** Undefined: there is no such entry below the base DNs, or it has no ID. */
+  async idAt({ kind, dn }: LdapHolder): Promise<string | undefined> {
+    const entry = await this.#entryAt(dn, this.#basesOf(kind), "(objectClass=*)", ID_ATTRIBUTES);
+    return entry && entryIdOf(entry);
   }
 
   /** The DNs of the entries below the groups' base DNs that have this DN, or else this common name. */
@@ -79,7 +87,11 @@ export class Searches {
 
   /** Fails unless every base DN of this kind can be read. */
   requireBases(kind: "user" | "group"): Promise<void> {
-    return this.#requireReadable(kind === "user" ? this.#config.userBases : this.#config.groupBases);
+    return this.#requireReadable(this.#basesOf(kind));
+  }
+
+  #basesOf(kind: "user" | "group"): readonly string[] {
+    return kind === "user" ? this.#config.userBases : this.#config.groupBases;
   }
 
   async #requireReadable(bases: readonly string[]): Promise<void> {
@@ -100,7 +112,7 @@ export class Searches {
   }
 
   #attributes(): readonly string[] {
-    return [...new Set(this.#terms.map(({ attribute }) => attribute)), ...STATE_ATTRIBUTES];
+    return [...new Set(this.#terms.map(({ attribute }) => attribute)), ...ID_ATTRIBUTES, ...STATE_ATTRIBUTES];
   }
 
   async #accounts(filter: string): Promise<readonly Account[]> {

@@ -11,7 +11,7 @@ import { parseUserPolicy } from "../policy/user-dialect.ts";
 import type { TemporaryCredentials } from "../sessions.ts";
 import { endOf, type SessionSource, type SignedIdentity, SignedSessions } from "../signed-sessions.ts";
 import type { UserDirectory } from "../user-directory.ts";
-import { mappingOf, mappingsFor } from "../users/ldap-mappings.ts";
+import { mappingOf, mappingsFor, remarkOnPredecessor } from "../users/ldap-mappings.ts";
 import { type FoundPerson, isUpToDate, personOfEntry, tooManyPeople, unstoredPerson } from "../users/ldap-people.ts";
 import { type LdapHolder, type Person, SUSPENSION_REASONS, type Users } from "../users/model.ts";
 import { UsersError } from "../users/users-error.ts";
@@ -69,8 +69,10 @@ export class LdapSignOn {
    */
   async signIn({ name, password, untilMs: askedMs, policy }: WantedSignIn, arrival: Arrival): Promise<PersonSignIn> {
     const { before, found } = await this.#passwords.verify(name, password, arrival.address);
-    if (mappingsFor(before.users, found).length === 0)
-      throw new S3Error("AccessDenied", `No policy is attached to ${found.loginName} or to any of their groups.`);
+    if (mappingsFor(before.users, found).length === 0) {
+      const remark = remarkOnPredecessor(before.users, found);
+      throw new S3Error("AccessDenied", `No policy is attached to ${found.loginName} or to any of their groups.${remark}`);
+    }
     const atMs = Math.floor(signingTimeMs(this.runtime.clock));
     const caller = before.ofPerson(unstoredPerson(found, this.config.isFromMinio));
     const context = caller && { ...arrival, signer: { caller, secret: "" }, nowMs: atMs };

@@ -95,7 +95,10 @@ export class DirectoryWatch {
     const { users } = await source.users();
     const check = new PeopleCheck(writer, this.#runtime, () => this.#isStopped);
     try {
-      await directory.searching((searches) => check.run(searches, [...(users.ldap?.people.values() ?? [])]));
+      await directory.searching(async (searches) => {
+        await check.run(searches, [...(users.ldap?.people.values() ?? [])]);
+        await check.bind(searches, [...(users.ldap?.mappings.values() ?? [])]);
+      });
     } finally {
       await check.stored();
     }

@@ -6,7 +6,8 @@ import { isDeepStrictEqual } from "node:util";
 import { LDAP_PEOPLE_MAX } from "../../../core/limits.ts";
 import { dnKey, folded } from "../policy/dn.ts";
 import type { Change, ChangeContext } from "./changes.ts";
-import { ldapStateOf, MINIO_ID_PREFIX, type Person, type Suspension, type Users } from "./model.ts";
+import { unboundPolicies } from "./ldap-mappings.ts";
+import { type LdapMapping, ldapStateOf, MINIO_ID_PREFIX, mappingKey, type Person, type Suspension, type Users } from "./model.ts";
 import { subjectName } from "./sign-ins.ts";
 import { UsersError } from "./users-error.ts";
 
@@ -14,7 +15,7 @@ import { UsersError } from "./users-error.ts";
 export const LDAP = "ldap";
 
 /** What the directory says about a person. */
-export interface FoundPerson extends Pick<Person, "loginName" | "dn" | "entryId" | "groups" | "suspension"> {
+export interface FoundPerson extends Pick<Person, "loginName" | "dn" | "entryId" | "groups" | "groupIds" | "suspension"> {
   /** When the entry was created, if the directory says so. */
   readonly entryCreatedAtMs?: number | undefined;
 }
@@ -65,16 +66,17 @@ function firstOfEntry(people: Iterable<Person>, entry: Entry): Person | undefine
 }
 
 /** A record that is not stored, with which the rights of anybody in the directory can be explained. */
-export function unstoredPerson({ loginName, dn, entryId, groups, suspension }: FoundPerson, isFromMinio = false): Person {
+export function unstoredPerson(found: FoundPerson, isFromMinio = false): Person {
+  const { loginName, dn, entryId, groups, groupIds, suspension } = found;
   const id = `${isFromMinio ? MINIO_ID_PREFIX : ""}${LDAP}-`;
   const times = { keptUntilMs: 0, createdAtMs: 0, updatedAtMs: 0 };
-  return { name: personName(loginName), id, loginName, dn, entryId, groups, suspension, sessionEpoch: 0, ...times };
+  return { name: personName(loginName), id, loginName, dn, entryId, groups, groupIds, suspension, sessionEpoch: 0, ...times };
 }
 
 /** Whether the record already says what the directory has said. */
 export function isUpToDate(person: Person, found: FoundPerson): boolean {
   if (person.name !== personName(found.loginName)) return false;
-  const fields = ["loginName", "dn", "entryId", "groups", "suspension"] as const;
+  const fields = ["loginName", "dn", "entryId", "groups", "groupIds", "suspension"] as const;
   return fields.every((field) => isDeepStrictEqual(person[field], found[field]));
 }
 
@@ -85,6 +87,7 @@ export class PeopleEditor {
   readonly #people: Map<string, Person>;
   /** The IDs of records that turned out to describe the entry of another record, each with the ID of that one. */
   readonly #merged = new Map<string, string>();
+  #mappings: Map<string, LdapMapping> | undefined;
   #isChanged = false;
 
   constructor(before: Users, context: ChangeContext) {
@@ -116,7 +119,7 @@ export class PeopleEditor {
   update(person: Person, found: FoundPerson): Person {
     if (found.suspension !== undefined) return this.suspend(person, found.suspension);
     if (isUpToDate(person, found)) return person;
-    const { loginName, dn, entryId, groups } = found;
+    const { loginName, dn, entryId, groups, groupIds } = found;
     this.#people.delete(person.name);
     // A move or a restore can bring a second record, without an ID, for an entry that is stored already.
     const twin =
@@ -135,6 +138,7 @@ export class PeopleEditor {
       dn,
       entryId,
       groups,
+      groupIds,
       suspension: undefined,
       updatedAtMs: this.#after(person),
     });
@@ -151,6 +155,18 @@ export class PeopleEditor {
 
   keep(person: Person, keptUntilMs: number): Person {
     return keptUntilMs <= person.keptUntilMs ? person : this.#set({ ...person, keptUntilMs: Math.ceil(keptUntilMs) });
+  }
+
+  /** Notes that the entry with this ID has the DN of `read`, unless that mapping has changed since it was read. */
+  bind(read: LdapMapping, entryId: string): void {
+    const key = mappingKey(read);
+    const mapping = (this.#mappings ?? this.#before.ldap?.mappings)?.get(key);
+    if (mapping?.updatedAtMs !== read.updatedAtMs) return;
+    const added = unboundPolicies(mapping).map((policy) => ({ policy, entryId }));
+    if (added.length === 0) return;
+    this.#mappings ??= new Map(this.#before.ldap?.mappings);
+    this.#mappings.set(key, { ...mapping, bindings: [...(mapping.bindings ?? []), ...added] });
+    this.#isChanged = true;
   }
 
   /** Forgets those who have neither a key nor a session. */
@@ -176,7 +192,7 @@ export class PeopleEditor {
     };
     return {
       ...before,
-      ldap: { ...ldapStateOf(before, this.#context.random), people: this.#people },
+      ldap: { ...ldapStateOf(before, this.#context.random), people: this.#people, ...(this.#mappings && { mappings: this.#mappings }) },
       serviceAccounts: new Map(before.serviceAccounts.entries().map(([accessKey, account]) => [accessKey, moved(account)])),
       keyLocks: before.keyLocks?.map(moved),
     };

@@ -137,6 +137,8 @@ export interface Person {
   readonly entryId?: string | undefined;
   /** The sorted DNs of all groups, so that a policy applies as soon as it is attached to one. */
   readonly groups: readonly string[];
+  /** The sorted IDs of those groups that have one. */
+  readonly groupIds?: readonly string[] | undefined;
   readonly suspension?: Suspension | undefined;
   /** Sessions end when it rises. */
   readonly sessionEpoch: number;
@@ -156,6 +158,8 @@ export interface LdapHolder {
 export interface LdapMapping extends LdapHolder {
   /** Sorted, and never empty. */
   readonly policies: readonly string[];
+  /** For each policy, the ID of the entry that had the DN at the first check after the policy was attached. */
+  readonly bindings?: readonly Readonly<Record<"policy" | "entryId", string>>[] | undefined;
   readonly updatedAtMs: number;
 }
 

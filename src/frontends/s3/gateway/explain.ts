@@ -18,7 +18,7 @@ import { ACTIONS, isOfObjects } from "../../iam/policy/actions.ts";
 import { isSubjectOf } from "../../iam/provider-roles.ts";
 import { type KnownUser, UserDirectory } from "../../iam/user-directory.ts";
 import { readUsers } from "../../iam/users/administration.ts";
-import { mappingsFor } from "../../iam/users/ldap-mappings.ts";
+import { mappingsFor, remarkOnPredecessor } from "../../iam/users/ldap-mappings.ts";
 import { isPersonName, personName } from "../../iam/users/ldap-people.ts";
 import { type Person, SUSPENSION_REASONS, type Users } from "../../iam/users/model.ts";
 import { resolveKey } from "./resolve-keys.ts";
@@ -51,7 +51,8 @@ export async function explainAccess(
   if (delimiter && !asked.action.startsWith("ListBucket"))
     throw new QuestionError("delimiter", `${asked.action} is not a listing, so it has no delimiter`);
   const nowMs = runtime.clock.wallMs();
-  const caller = await callerCalled(await readUsers(client, runtime), directory, accessKey, nowMs);
+  const users = await readUsers(client, runtime);
+  const caller = await callerCalled(users, directory, accessKey, nowMs);
   if (typeof caller === "string") return { isAllowed: false, reason: caller };
   const { keys } = await listedKeys(client, runtime);
   if (keys.hasKeyNamed(caller.name) || keys.get(accessKey) !== undefined)
@@ -67,7 +68,8 @@ export async function explainAccess(
   const policy = verb === "does not allow" && need.bucket !== "" ? await owners.gateway.policies.of(need.bucket) : undefined;
   const remark = policy && allowsEarlierUser(policy, caller.user) ? EARLIER_USER : "";
   const shortened = need.key === asked.key ? "" : ` The bucket drops leading slashes, so the key is ${JSON.stringify(need.key)}.`;
-  const reason = `${title} ${verb} s3:${need.action}.${remark}${shortened}`;
+  const ofPerson = verb === "does not allow" && caller.person ? remarkOnPredecessor(users, caller.person) : "";
+  const reason = `${title} ${verb} s3:${need.action}.${remark}${ofPerson}${shortened}`;
   return { isAllowed: grantor !== undefined, reason, ...(statement && { statement: statement.source }) };
 }
 
@@ -103,7 +105,8 @@ async function callerCalled(
   const caller = known.ofPerson(person);
   if (caller === undefined) return suspended(person) ?? refused;
   const hasNoAccess = mappingsFor(users, person).length === 0 && !users.ldap?.people.has(person.name);
-  return hasNoAccess ? `${name} cannot sign in, because no policy is attached to this person or their groups.` : caller;
+  if (!hasNoAccess) return caller;
+  return `${name} cannot sign in, because no policy is attached to this person or their groups.${remarkOnPredecessor(users, person)}`;
 }
 
 /** For a listing, what follows the bucket is the prefix. */

@@ -28,6 +28,8 @@ describe.if(HAS_SLAPD)("OpenLDAP", () => {
     const found = await directory({ tls }).lookUp("ANNA");
     expect(found).toMatchObject({ loginName: "anna", dn, groups: [`cn=design,${GROUPS}`], suspension: undefined });
     expect(found?.entryId).toMatch(/^entryUUID=[\da-f-]{36}$/);
+    const groupId = await directory({ tls }).searching((searches) => searches.idAt({ kind: "group", dn: found.groups[0] }));
+    expect([groupId, found.groupIds]).toEqual([expect.stringMatching(/^entryUUID=/), [groupId]]);
     expect(await directory({ tls }).accepts(dn, passwordOf("anna"))).toBe(true);
     for (const wrong of ["", "wrong"]) expect(await directory({ tls }).accepts(dn, wrong)).toBe(false);
   });

@@ -5,6 +5,8 @@ import { providerFindings } from "../../../../src/core/doctor/providers.ts";
 import { DirectoryFailure } from "../../../../src/frontends/iam/ldap/connection.ts";
 import { DirectoryWatch } from "../../../../src/frontends/iam/ldap/watch.ts";
 import { addServiceAccount } from "../../../../src/frontends/iam/users/changes.ts";
+import { exportFile, parseExportFile } from "../../../../src/frontends/iam/users/export-file.ts";
+import { attachLdapPolicies, detachLdapPolicies, mappingOf } from "../../../../src/frontends/iam/users/ldap-mappings.ts";
 import { editPeople, personOfEntry } from "../../../../src/frontends/iam/users/ldap-people.ts";
 import { serviceAccountsOf } from "../../../../src/frontends/iam/users/model.ts";
 import { ldapMetrics } from "../../../../src/frontends/s3/ldap-metrics.ts";
@@ -105,6 +107,64 @@ test.each([
     [],
     true,
   ]);
+});
+
+test.each(["user", "group"] as const)("a %s with another DN keeps a Deny until it is detached, but no Allow", async (kind) => {
+  const name = `moving-${kind}`;
+  const dn = directory.addPerson(name);
+  const group = directory.addGroup(name, [], { memberUid: name, entryUUID: crypto.randomUUID() });
+  const everybody = directory.addGroup(`all-${name}`, [], { memberUid: [name, `peer-${kind}`] });
+  await company.attach("group", everybody, statement("Allow", "shared"), statement("Allow", "barred"));
+  const holder = { kind, dn: kind === "user" ? dn : group };
+  const policy = await company.attach(kind, holder.dn, statement("Deny", "barred"), statement("Allow", "own"));
+  await company.watch.check();
+  directory.set(`cn=renamed ${name},${kind === "user" ? PEOPLE : GROUPS}`, directory.remove(holder.dn));
+  // The person has never signed in, and no check has seen the new DN.
+  const session = await company.signIn(name);
+  expect(await company.writable(session, "shared", "barred", "own")).toEqual(["shared"]);
+  const key = await company.keyOf(name);
+  await company.watch.check();
+  expect(await company.writable(key, "shared", "barred", "own")).toEqual(["shared"]);
+  directory.addPerson(`peer-${kind}`);
+  expect(await company.writable(await company.signIn(`peer-${kind}`), "barred")).toEqual(["barred"]);
+
+  const stored = await company.users();
+  const { users: exported } = parseExportFile(exportFile(stored), undefined, Date.now());
+  expect(mappingOf(exported, holder).bindings).toEqual([{ policy, entryId: expect.stringContaining("entryUUID=") }]);
+  expect(exported.ldap.people.get(`ldap=${name}`).groupIds).toHaveLength(1);
+  await company.world.changeUsers(detachLdapPolicies(holder, [policy]));
+  expect(await company.writable(key, "barred")).toEqual(["barred"]);
+});
+
+test("who leaves a group loses its Deny, and a group that is created anew keeps its policies", async () => {
+  const { dn, working } = await employee();
+  const group = directory.addGroup("on probation", [dn], { entryUUID: crypto.randomUUID() });
+  await company.attach("group", group, statement("Deny", "shared"));
+  for (const [change, expected] of [
+    [{}, ""],
+    [{ member: [] }, ALL],
+    [{ member: [dn], entryUUID: crypto.randomUUID() }, ""],
+  ]) {
+    directory.set(group, change);
+    await company.watch.check();
+    expect(await working()).toBe(expected);
+  }
+});
+
+test("a later person with the same DN gets only the Deny of the earlier one, until a policy is attached again", async () => {
+  const holder = { kind: "user", dn: directory.addPerson("smith") } as const;
+  const policy = await company.attach("user", holder.dn, statement("Allow", "own"), statement("Deny", "barred"));
+  await company.watch.check();
+  expect(await company.writable(await company.signIn("smith"), "own")).toEqual(["own"]);
+  directory.addPerson("smith");
+  expect((await company.signIn("smith")).outcome).toMatch(new RegExp(`^AccessDenied.*earlier entry with the same DN: ${policy}`));
+  await company.attach("user", holder.dn, statement("Allow", "shared"), statement("Allow", "barred"));
+  const session = await company.signIn("smith");
+  await company.watch.check();
+  expect(await company.writable(session, "own", "shared", "barred")).toEqual(["shared"]);
+  await company.world.changeUsers(detachLdapPolicies(holder, [policy]), attachLdapPolicies(holder, [policy]));
+  await company.watch.check();
+  expect(await company.writable(session, "own", "shared", "barred")).toEqual(["own", "shared"]);
 });
 
 test("without an ID, keys come back with the same entry, but not with a newer one", async () => {
