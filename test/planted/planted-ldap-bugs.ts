@@ -42,7 +42,7 @@ export const LDAP_BUGS: readonly UnitTestBug[] = [
   ...guardsIn("iam/user-directory", "sign-on", [
     [
       "a person gets the folder of a local user",
-      "this.users.users.get(loginName)?.isEnabled === true || ",
+      "hasFolder(this.users.users.get(loginName)) || ",
       "",
       "a local user and",
     ],
@@ -53,6 +53,9 @@ export const LDAP_BUGS: readonly UnitTestBug[] = [
   ]),
   ...guardsIn("iam/users/ldap-mappings", "watch", [
     ["a later person inherits the policies of the DN", "!earlier.includes(policy)", "true", "a later person with the same DN"],
+  ]),
+  ...guardsIn("iam/policy/decide", "sign-on", [
+    ["a person escapes a bucket's Deny by the case of their name", "caller?.foldedName !== undefined", "false", "a bucket policy names"],
   ]),
   ...guardsIn("iam/sessions", "sign-on", [
     ["a limited session makes unlimited keys", " || session.policy !== undefined)", ")", "only an unlimited"],

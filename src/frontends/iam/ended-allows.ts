@@ -8,7 +8,7 @@ import { listedKeys } from "./listed-keys.ts";
 import { allPolicies, type PolicyReader } from "./policy/authors.ts";
 import { bindsAllKeys } from "./policy/decide.ts";
 import type { StoredPolicy } from "./policy/policies.ts";
-import { isSubjectOf } from "./provider-roles.ts";
+import { isExternalPrincipal } from "./provider-roles.ts";
 import { readUsers } from "./users/administration.ts";
 import type { User } from "./users/model.ts";
 
@@ -43,7 +43,7 @@ export async function endedAllows(
       allowedNames(policy).flatMap((name) => {
         const user = all.users.get(name);
         const isInForce =
-          keys.hasKeyNamed(name) || isSubjectOf(all, name) || (user !== undefined && !allowsEarlierUser(policy, user));
+          keys.hasKeyNamed(name) || isExternalPrincipal(all, name) || (user !== undefined && !allowsEarlierUser(policy, user));
         return isInForce ? [] : { bucket, name, isNameReused: user !== undefined };
       }),
     );

@@ -6,7 +6,7 @@ import { ANY_CLAIMS, type ClaimSource, LDAP_CLAIMS } from "./policy/claims.ts";
 import { listOf, type Statement } from "./policy/parse.ts";
 import { type KnownUser, UserDirectory } from "./user-directory.ts";
 import { ldapMappings } from "./users/ldap-mappings.ts";
-import { LDAP } from "./users/ldap-people.ts";
+import { isPersonName, LDAP } from "./users/ldap-people.ts";
 import type { ProviderRules, Users } from "./users/model.ts";
 import { allPolicies, policyNamed } from "./users/named-policies.ts";
 import { revokedName, subjectName } from "./users/sign-ins.ts";
@@ -99,6 +99,11 @@ function withNameAs(all: Users, variable: string): Users {
 export function isSubjectOf({ oidc }: Users, name: string): boolean {
   const provider = /^([^=]+)=./s.exec(name)?.[1];
   return oidc?.providers.some((one) => one.name === provider) === true && revokedName(name) === name;
+}
+
+/** Whether a bucket policy can name this subject of a provider or person of the directory. Neither needs to be stored. */
+export function isExternalPrincipal(all: Users, name: string): boolean {
+  return isSubjectOf(all, name) || (isPersonName(name) && name !== `${LDAP}=` && revokedName(name) === name);
 }
 
 /** The name in the ID that `UserDirectory.ofProvider` gives a subject. Undefined: the ID is that of a stored user. */

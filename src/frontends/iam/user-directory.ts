@@ -4,12 +4,13 @@ import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { BucketError } from "../../core/bucket-settings/bucket-error.ts";
 import { type ClaimSource, LDAP_CLAIMS } from "./policy/claims.ts";
 import type { Caller } from "./policy/decide.ts";
-import { minioDn } from "./policy/dn.ts";
+import { folded, minioDn } from "./policy/dn.ts";
 import { needsExistingTags, type Statement } from "./policy/parse.ts";
 import { withUsualClaimsOnly } from "./policy/unreviewed.ts";
 import { parseUserPolicy, withClaims } from "./policy/user-dialect.ts";
 import type { AttachedPolicy, UserRights } from "./policy/user-rights.ts";
 import { mappingsFor, policiesOfFormerDns, policiesOfPredecessor } from "./users/ldap-mappings.ts";
+import { LDAP } from "./users/ldap-people.ts";
 import {
   type Group,
   isFromMinio,
@@ -136,7 +137,7 @@ export class UserDirectory {
     if (person.suspension !== undefined) return undefined;
     const cached = this.#people.get(person);
     if (cached !== undefined) return cached;
-    const { name, id, sessionEpoch, createdAtMs, updatedAtMs } = person;
+    const { name, id, sessionEpoch, updatedAtMs } = person;
     const mappings = mappingsFor(this.users, person);
     const granting = mappings
       .flatMap(({ kind, dn, policies }) =>
@@ -150,12 +151,14 @@ export class UserDirectory {
       name,
       accessKey: name,
       secret: "",
-      user: { name, id, secretKey: "", isEnabled: true, sessionEpoch, policies, createdAtMs, updatedAtMs },
+      // A record comes and goes with sessions and keys, so its age cannot show whether a bucket policy meant an earlier person.
+      user: { name, id, secretKey: "", isEnabled: true, sessionEpoch, policies, createdAtMs: 0, updatedAtMs },
       serviceAccount: undefined,
       policies: { granting, limiting: [] },
       needsTags: granting.some(needsExistingTags),
       sessionBinding: `${id}:${sessionEpoch}`,
       person,
+      foldedName: folded(`${LDAP}=${person.loginName}`),
       displayName: person.loginName,
     };
     this.#people.set(person, known);
@@ -184,7 +187,7 @@ export class UserDirectory {
       [LDAP_CLAIMS.groups]: groups,
     };
     // The folder of that name belongs to the local user. With a slash, the folder would lie inside that of somebody else.
-    const isTaken = this.users.users.get(loginName)?.isEnabled === true || /[/=]/.test(loginName);
+    const isTaken = hasFolder(this.users.users.get(loginName)) || /[/=]/.test(loginName);
     const get = (claim: string): readonly string[] => (Object.hasOwn(values, claim) ? values[claim] : undefined) ?? [];
     return withClaims(statements, { get, userNames: isTaken ? [name] : [loginName, name] });
   }
@@ -263,6 +266,11 @@ export class UserDirectory {
     }
     return this.#groupsByMember.get(name) ?? [];
   }
+}
+
+/** Disabling a user must not give its folder away. Only one that has arrived disabled from MinIO had no rights beside LDAP. */
+function hasFolder(local: User | undefined): boolean {
+  return local !== undefined && (local.isEnabled || local.sessionEpoch > 0 || !isFromMinio(local));
 }
 
 /** The statements of a policy. Undefined: this version cannot parse it. */

@@ -48,7 +48,13 @@ export function remainingCondition(given: WrittenCondition, isDeny: boolean, spe
   const condition = values.length === written.values.length ? whole : strictCondition({ ...written, values }, isDeny, dialect);
   const name = claimNamedBy(written.key);
   const userNames = /^aws:user(?:name|id)$/i.test(written.key) ? dialect.claims?.userNames : undefined;
-  if (userNames !== undefined) return holdsForAnyOf(userNames, condition, written) ? undefined : NEVER;
+  if (userNames !== undefined) {
+    const results = [holdsForAnyOf(userNames, condition, written)];
+    // Where a match takes a right away, the login name matches in any spelling, and also beside a local user of that name.
+    if (written.operator.includes("String") && isDeny !== written.operator.includes("Not"))
+      results.push(remainingCondition({ ...given, key: "ldap:username" }, isDeny, spelled)?.holds([], userNames[0]) ?? true);
+    return (isDeny ? results.includes(true) : !results.includes(false)) ? undefined : NEVER;
+  }
   if (name === undefined) return condition;
   const claimed = valuesFor(written, name, dialect);
   if (claimed === "any") return undefined;

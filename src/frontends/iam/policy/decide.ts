@@ -2,6 +2,7 @@
 import { type Action, isRead, type UserAction } from "./actions.ts";
 import { EXISTING_TAG, namesTag, SEE_EXISTING_TAGS } from "./condition-keys.ts";
 import type { Condition } from "./conditions.ts";
+import { folded } from "./dn.ts";
 import { EVERY_KEY, EVERYBODY, type Statement } from "./parse.ts";
 import { matches } from "./pattern.ts";
 
@@ -9,6 +10,8 @@ export interface Caller {
   /** The name of the key's account. In an open cluster, it is the access key. */
   readonly name: string;
   readonly accessKey: string;
+  /** For a person of an LDAP directory, the name without its percent-encoding, as a directory compares it. */
+  readonly foldedName?: string;
 }
 
 export interface Question {
@@ -50,10 +53,25 @@ function applies(statement: Statement, question: Question): boolean {
   return true;
 }
 
-export function bindsCaller({ principals, isNotPrincipal }: Statement, caller: Caller | undefined): boolean {
+export function bindsCaller({ effect, principals, isNotPrincipal }: Statement, caller: Caller | undefined): boolean {
+  // The author of a Deny may not know how the directory spells a name.
+  if (caller?.foldedName !== undefined && effect === "Deny" && !isNotPrincipal && foldedNames(principals).has(caller.foldedName))
+    return true;
   const isNamed =
     caller !== undefined && (principals.has(EVERY_KEY) || principals.has(caller.name) || principals.has(caller.accessKey));
   return (isNamed || principals.has(EVERYBODY)) !== isNotPrincipal;
+}
+
+const foldedPrincipals = new WeakMap<Statement["principals"], ReadonlySet<string>>();
+
+function foldedNames(principals: Statement["principals"]): ReadonlySet<string> {
+  let names = foldedPrincipals.get(principals);
+  if (names === undefined) {
+    const decoded = (escapes: string): string => Buffer.from(escapes.replaceAll("%", ""), "hex").toString();
+    names = new Set(principals.values().map((name) => folded(name.replace(/(?:%[\dA-F]{2})+/g, decoded))));
+    foldedPrincipals.set(principals, names);
+  }
+  return names;
 }
 
 /** Whether the statement applies to signed requests whatever the name of the caller. */

@@ -17,8 +17,9 @@ import { LISTINGS, OBJECT_READS } from "../../iam/policy/actions.ts";
 import { EVERY_KEY, EVERYBODY, POLICY_BYTES_MAX, parsePolicy } from "../../iam/policy/parse.ts";
 import { type EditBase, type SentPolicy, type StoredPolicy, shownPolicy } from "../../iam/policy/policies.ts";
 import { policyWarnings } from "../../iam/policy/warnings.ts";
-import { isSubjectOf } from "../../iam/provider-roles.ts";
+import { isExternalPrincipal } from "../../iam/provider-roles.ts";
 import type { Signer } from "../../iam/sessions.ts";
+import { isPersonName } from "../../iam/users/ldap-people.ts";
 import { NO_USERS, type Users } from "../../iam/users/model.ts";
 import { readAll } from "../../s3-protocol/piece-reader.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
@@ -74,11 +75,11 @@ export async function checkedPolicy(text: string, bucket: string, known: KnownPr
   const principals = policy.statements.flatMap((statement) => [...statement.principals]);
   const others = principals.filter((name) => name !== EVERYBODY && name !== EVERY_KEY && !known.hasKeyNamed(name));
   const all = others.length === 0 ? NO_USERS : await known.users();
-  const missing = others.filter((name) => !all.users.has(name) && !isSubjectOf(all, name));
+  const missing = others.filter((name) => !all.users.has(name) && !isExternalPrincipal(all, name));
   if (missing.length > 0) await known.requireCurrentKeys();
   const unknown = missing.find((name) => !known.hasKeyNamed(name));
   if (unknown?.includes("=")) {
-    const form = "PROVIDER=SUBJECT needs a configured provider, and a percent-encoded subject";
+    const form = isPersonName(unknown) ? "ldap=NAME needs a percent-encoded name" : "PROVIDER=SUBJECT needs a configured provider, and a percent-encoded subject";
     throw new S3Error("MalformedPolicy", `Invalid principal in policy: there is no key ${unknown}. ${form}.`);
   }
   if (unknown !== undefined)

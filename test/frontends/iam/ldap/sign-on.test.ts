@@ -3,9 +3,10 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { DirectoryFailure } from "../../../../src/frontends/iam/ldap/connection.ts";
 import { isManager, mayChangeOwnSecret, mayManageOwnServiceAccounts } from "../../../../src/frontends/iam/managing.ts";
 import { FAILURES_PER_KEY } from "../../../../src/frontends/iam/sign-in-limit.ts";
-import { addUser, attachPolicies, removePolicy, setUserEnabled } from "../../../../src/frontends/iam/users/changes.ts";
+import { addUser, attachPolicies, removePolicy, removeUser, setUserEnabled } from "../../../../src/frontends/iam/users/changes.ts";
 import { attachLdapPolicies, detachLdapPolicies } from "../../../../src/frontends/iam/users/ldap-mappings.ts";
 import { endSessionsOf } from "../../../../src/frontends/iam/users/ldap-people.ts";
+import { MINIO_ID_PREFIX } from "../../../../src/frontends/iam/users/model.ts";
 import { FakeDirectory } from "../../../support/fake-directory.ts";
 import { GROUPS, PEOPLE, passwordOf } from "../../../support/slapd.ts";
 import { World } from "../../s3/authorization/world.ts";
@@ -155,7 +156,48 @@ test("a local user and a person of the same name share neither policies nor a fo
   expect(await company.writable(session, ...folders)).toEqual(["home/ldap=gus", "ldap/gus"]);
   expect(await company.writable({ accessKey: "ldap=gus", secretKey: "" }, "shared")).toEqual([]);
   await company.world.changeUsers(setUserEnabled("gus", false));
+  expect(await company.writable(session, ...folders)).toEqual(["home/ldap=gus", "ldap/gus"]);
+  await company.world.changeUsers(removeUser("gus"));
   expect(await company.writable(session, ...folders)).toEqual(["home/gus", "ldap/gus"]);
+});
+
+test("a local user that has arrived disabled from MinIO leaves the folder to the person, unless it has been in use", async () => {
+  member("mia");
+  const session = await company.signIn("mia");
+  const arrive = (all) => ({ ...all, users: new Map(all.users).set("mia", { ...all.users.get("mia"), isEnabled: false }) });
+  await company.world.changeUsers(addUser("mia", "secret-of-mia", MINIO_ID_PREFIX), arrive);
+  expect(await company.writable(session, "home/mia")).toEqual(["home/mia"]);
+  await company.world.changeUsers(setUserEnabled("mia", true), setUserEnabled("mia", false));
+  expect(await company.writable(session, "home/mia")).toEqual([]);
+});
+
+test("a condition on aws:username takes a right away in any spelling, and also beside a local user of that name", async () => {
+  const named = (operator: string, name = "olga") => ({ [operator]: { "aws:username": name } });
+  await company.attach(
+    "user",
+    member("Olga"),
+    statement("Deny", "shared", named("StringEquals")),
+    statement("Allow", "of-others", named("StringNotEquals")),
+    statement("Allow", "kept", named("StringNotEquals", "olaf")),
+    statement("Deny", "kept", named("StringEquals", "olaf")),
+  );
+  const session = await company.signIn("olga");
+  expect(await company.writable(session, "shared", "of-others", "kept")).toEqual(["kept"]);
+  await company.world.changeUsers(addUser("Olga", "secret-of-olga"));
+  expect(await company.writable(session, "shared", "of-others", "kept")).toEqual(["kept"]);
+});
+
+test("a bucket policy names a person before their first sign-in, and its Deny fits any spelling", async () => {
+  const { world } = company;
+  const put = (...statements: object[]) =>
+    world.send(world.keys.root, { method: "PUT", path: "/files", query: { policy: "" }, body: documentOf(...statements) });
+  const of = (AWS: string, effect: string, folder: string) => ({ ...statement(effect, folder), Principal: { AWS } });
+  for (const wrong of ["ldap=Özlem", "ldap="]) expect((await put(of(wrong, "Deny", "shared"))).text).toContain("percent-encoded");
+  expect((await put(of("ldap=%C3%96zlem", "Allow", "given"), of("ldap=%C3%B6ZLEM", "Deny", "shared"))).status).toBe(204);
+  member("Özlem");
+  for (const one of [await company.signIn("Özlem"), await company.keyOf("Özlem")])
+    expect(await company.writable(one, "given", "shared")).toEqual(["given"]);
+  expect(await company.writable(await company.signIn("anna"), "given", "shared")).toEqual(["shared"]);
 });
 
 test("conditions compare DNs in any spelling, and see both names of a person", async () => {
