@@ -40,12 +40,7 @@ export const LDAP_BUGS: readonly UnitTestBug[] = [
     ],
   ]),
   ...guardsIn("iam/user-directory", "sign-on", [
-    [
-      "a person gets the folder of a local user",
-      "hasFolder(this.users.users.get(loginName)) || ",
-      "",
-      "a local user and",
-    ],
+    ["a person gets the folder of a local user", "hasFolder(this.users.users.get(loginName)) || ", "", "a local user and"],
   ]),
   ...guardsIn("iam/user-directory", "watch", [
     ["the keys of a leaver work", "if (person.suspension !== undefined) return undefined;", "", "employeeType"],
@@ -55,7 +50,12 @@ export const LDAP_BUGS: readonly UnitTestBug[] = [
     ["a later person inherits the policies of the DN", "!earlier.includes(policy)", "true", "a later person with the same DN"],
   ]),
   ...guardsIn("iam/policy/decide", "sign-on", [
-    ["a person escapes a bucket's Deny by the case of their name", "caller?.foldedName !== undefined", "false", "a bucket policy names"],
+    [
+      "a person escapes a bucket's Deny by the case of their name",
+      "caller?.foldedName !== undefined",
+      "false",
+      "a bucket policy names",
+    ],
   ]),
   ...guardsIn("iam/sessions", "sign-on", [
     ["a limited session makes unlimited keys", " || session.policy !== undefined)", ")", "only an unlimited"],

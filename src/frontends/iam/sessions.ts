@@ -81,6 +81,8 @@ export class Sessions {
   readonly #clock: Clock;
   /** Cache of verified sessions, keyed by token. */
   readonly #known = new BoundedCache<string, Session>(KNOWN_MAX);
+  /** Each state of the users has its own KnownUser for a key. */
+  readonly #ofPeople = new WeakMap<KnownUser, WeakMap<Session, Session>>();
 
   constructor(keys: AccessKeys, clock: Clock) {
     this.#clock = clock;
@@ -106,9 +108,23 @@ export class Sessions {
       session = { name: said.name ?? said.nonce, untilMs: said.untilMs, policy, needsTags };
       this.#known.set(token, session);
     }
-    if (user?.person !== undefined && session.policy !== undefined)
-      session = { ...session, policy: { ...session.policy, statements: users.readFor(user.person, session.policy.statements) } };
-    return { caller: key, secret: derived.secretKey, session };
+    return {
+      caller: key,
+      secret: derived.secretKey,
+      session: user === undefined ? session : this.#readFor(user, session, users),
+    };
+  }
+
+  /** Puts a person's names and groups into the policy of a session. That parses it, so the result is kept. */
+  #readFor(user: KnownUser, session: Session, users: UserDirectory): Session {
+    if (user.person === undefined || session.policy === undefined) return session;
+    const known = this.#ofPeople.get(user) ?? new WeakMap<Session, Session>();
+    const read = known.get(session) ?? {
+      ...session,
+      policy: { ...session.policy, statements: users.readFor(user.person, session.policy.statements) },
+    };
+    this.#ofPeople.set(user, known.set(session, read));
+    return read;
   }
 
   /** A user that shares a name with an S3 key is refused, because it would get what bucket policies grant to that key. */

@@ -13,7 +13,11 @@ const ANSWER_MS = 10_000;
 /** Below the usual size limits: 500 in OpenLDAP, and 1,000 in Active Directory. */
 const PAGE_ENTRIES = 250;
 const SIZE_LIMIT_EXCEEDED = 4;
+/** With these results, a server says that it is busy or is shutting down. They say nothing about the request. */
+const CANNOT_ANSWER: readonly (number | undefined)[] = [51, 52];
+export const REFERRAL = 10;
 export const NO_SUCH_OBJECT = 32;
+export const INVALID_DN = 34;
 const RESULTS: Readonly<Record<number, string>> = {
   3: "the search took longer than the directory allows",
   4: "there are more results than the directory's size limit allows",
@@ -23,16 +27,18 @@ const RESULTS: Readonly<Record<number, string>> = {
   34: "the DN is not valid",
   49: "the DN or the password is wrong",
   50: "the account lacks the right",
+  51: "the directory is busy",
+  52: "the directory is unavailable",
 };
 
 /** The directory cannot be reached, or has refused a request. The message may have DNs, so it is not for strangers. */
 export class DirectoryFailure extends S3Error {
-  /** The LDAP result code. Undefined: the directory has not answered. */
+  /** The LDAP result code. Undefined: the directory has not answered, or cannot answer now. */
   readonly resultCode: number | undefined;
 
   constructor(message: string, resultCode?: number) {
     super("ServiceUnavailable", message);
-    this.resultCode = resultCode;
+    this.resultCode = CANNOT_ANSWER.includes(resultCode) ? undefined : resultCode;
   }
 }
 
@@ -62,7 +68,7 @@ interface Endpoint {
 export class RemoteServer implements LdapServer {
   readonly #config: LdapConfig;
   /** The server that has last answered. It is tried first. */
-  #lastHost: string | undefined;
+  #last: Endpoint | undefined;
 
   constructor(config: LdapConfig) {
     this.#config = config;
@@ -73,7 +79,7 @@ export class RemoteServer implements LdapServer {
     for (const endpoint of await this.#endpoints()) {
       try {
         const connection = await this.#openAt(endpoint, dn, password);
-        this.#lastHost = endpoint.host;
+        this.#last = endpoint;
         return connection;
       } catch (error) {
         // A refused password is not tried at further servers, because each attempt counts towards a lockout.
@@ -90,8 +96,13 @@ export class RemoteServer implements LdapServer {
     const name = srvRecord === "on" ? host : `_${srvRecord}._tcp.${host}`;
     const { resolveSrv } = await import("node:dns/promises");
     const records = await attempt(`The SRV records of ${name} cannot be read`, () => resolveSrv(name));
-    const rank = (one: (typeof records)[number]): number => (one.name === this.#lastHost ? -1 : one.priority);
-    return records.sort((a, b) => rank(a) - rank(b) || b.weight - a.weight).map((one) => ({ host: one.name, port: one.port }));
+    const rank = (one: (typeof records)[number]): number =>
+      one.name === this.#last?.host && one.port === this.#last.port ? -1 : one.priority;
+    // The target "." says that the domain has no such service.
+    return records
+      .filter((one) => one.name !== "" && one.name !== ".")
+      .sort((a, b) => rank(a) - rank(b) || b.weight - a.weight)
+      .map((one) => ({ host: one.name, port: one.port }));
   }
 
   async #openAt({ host, port }: Endpoint, dn: string, password: string): Promise<LdapConnection> {
@@ -103,7 +114,8 @@ export class RemoteServer implements LdapServer {
       ...(isIP(host) === 0 && { servername: host }),
       ...(authorities.length > 0 && { ca: [...getCACertificates("default"), ...authorities] }),
     };
-    const client = new Client({ url, connectTimeout: CONNECT_MS, timeout: ANSWER_MS, ...(tls === "ldaps" && { tlsOptions }) });
+    const options = { url, connectTimeout: CONNECT_MS, timeout: ANSWER_MS, ...(tls === "ldaps" && { tlsOptions }) };
+    const client = await attempt("The server's address is not valid", async () => new Client(options));
     const close = (): Promise<void> => client.unbind().catch(() => {}); // the socket is closed in any case
     try {
       if (tls === "starttls")

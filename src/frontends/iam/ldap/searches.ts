@@ -3,8 +3,17 @@ import { folded, isWithin, normalDn } from "../policy/dn.ts";
 import type { FoundPerson } from "../users/ldap-people.ts";
 import type { LdapHolder, Person } from "../users/model.ts";
 import type { LdapConfig } from "./config.ts";
-import { DirectoryFailure, type LdapConnection, NO_SUCH_OBJECT } from "./connection.ts";
-import { createdAtMsOf, type Entry, entryIdOf, filterForId, ID_ATTRIBUTES, loginNamesOf, STATE_ATTRIBUTES, suspensionOf } from "./entries.ts";
+import { DirectoryFailure, INVALID_DN, type LdapConnection, NO_SUCH_OBJECT, REFERRAL } from "./connection.ts";
+import {
+  createdAtMsOf,
+  type Entry,
+  entryIdOf,
+  filterForId,
+  ID_ATTRIBUTES,
+  loginNamesOf,
+  STATE_ATTRIBUTES,
+  suspensionOf,
+} from "./entries.ts";
 import { anyOf, escapedValue, filled, forAnyName, type NameTerm, nameTermsIn } from "./filters.ts";
 
 /** A person's entry, before its groups have been searched. */
@@ -69,9 +78,14 @@ export class Searches {
     return groups.map((entry) => ({ dn: normalDn(entry.dn) ?? entry.dn, entryId: entryIdOf(entry) }));
   }
 
-  /** Undefined: there is no such entry below the base DNs, or it has no ID. */
+  /** Undefined: this directory has no such entry below the base DNs, or the entry has no ID. */
   async idAt({ kind, dn }: LdapHolder): Promise<string | undefined> {
-    const entry = await this.#entryAt(dn, this.#basesOf(kind), "(objectClass=*)", ID_ATTRIBUTES);
+    const entry = await this.#entryAt(dn, this.#basesOf(kind), "(objectClass=*)", ID_ATTRIBUTES).catch((error: unknown) => {
+      // Without the directory's settings, a command attaches policies to any DN.
+      if (error instanceof DirectoryFailure && (error.resultCode === INVALID_DN || error.resultCode === REFERRAL))
+        return undefined;
+      throw error;
+    });
     return entry && entryIdOf(entry);
   }
 

@@ -29,7 +29,9 @@ const ExportFile = v.object({
   ldap: v.optional(
     v.strictObject({
       mappings: v.array(v.strictObject(LDAP_ENTRIES.mapping)),
-      people: v.array(v.strictObject({ ...LDAP_ENTRIES.person, groups: v.array(v.string()), groupIds: v.optional(v.array(v.string())) })),
+      people: v.array(
+        v.strictObject({ ...LDAP_ENTRIES.person, groups: v.array(v.string()), groupIds: v.optional(v.array(v.string())) }),
+      ),
     }),
   ),
 });

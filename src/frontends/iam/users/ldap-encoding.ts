@@ -37,20 +37,30 @@ export const StoredLdap = v.pipe(
     people: v.array(v.looseObject({ ...LDAP_ENTRIES.person, groups: Numbers, groupIds: v.optional(Numbers) })),
     mappings: v.array(v.looseObject(LDAP_ENTRIES.mapping)),
   }),
-  v.check(({ groups, people }) => people.every((person) => [...person.groups, ...(person.groupIds ?? [])].every((at) => groups[at] !== undefined))),
+  v.check(({ groups, people }) =>
+    people.every((person) => [...person.groups, ...(person.groupIds ?? [])].every((at) => groups[at] !== undefined)),
+  ),
 );
 type StoredLdap = v.InferOutput<typeof StoredLdap>;
 
 export function encodeLdap({ people, mappings, ...rest }: LdapState): object {
   const numbers = new Map<string, number>();
   const numberOf = (text: string): number => numbers.get(text) ?? numbers.set(text, numbers.size).size - 1;
-  const listed = [...people.values()].map((person) => ({ ...person, groups: person.groups.map(numberOf), groupIds: person.groupIds?.map(numberOf) }));
+  const listed = [...people.values()].map((person) => ({
+    ...person,
+    groups: person.groups.map(numberOf),
+    groupIds: person.groupIds?.map(numberOf),
+  }));
   return { ...rest, groups: [...numbers.keys()], people: listed, mappings: [...mappings.values()] };
 }
 
 export function decodeLdap({ groups, people, mappings, ...rest }: StoredLdap): LdapState {
   const textAt = (at: number): string => groups[at] ?? "";
-  const decoded = people.map((person) => ({ ...person, groups: person.groups.map(textAt), groupIds: person.groupIds?.map(textAt) }));
+  const decoded = people.map((person) => ({
+    ...person,
+    groups: person.groups.map(textAt),
+    groupIds: person.groupIds?.map(textAt),
+  }));
   return {
     ...rest,
     people: new Map(decoded.map((person) => [person.name, person])),

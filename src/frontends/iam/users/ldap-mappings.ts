@@ -102,7 +102,13 @@ function changeMapping(
       throw new UsersError("LimitExceeded", `at most ${USERS_MAX} entries of the directory can have policies`);
     const mappings = new Map(ldap.mappings);
     const bindings = old?.bindings?.filter(({ policy }) => policies.includes(policy));
-    const mapping = { kind: holder.kind, dn: old?.dn ?? dn, policies, ...(bindings && { bindings }), updatedAtMs: Math.floor(nowMs) };
+    const mapping = {
+      kind: holder.kind,
+      dn: old?.dn ?? dn,
+      policies,
+      ...(bindings && { bindings }),
+      updatedAtMs: Math.floor(nowMs),
+    };
     if (policies.length === 0) mappings.delete(mappingKey(holder));
     else mappings.set(mappingKey(holder), mapping);
     return { ...before, ldap: { ...ldap, mappings } };

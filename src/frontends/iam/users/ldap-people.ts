@@ -192,7 +192,11 @@ export class PeopleEditor {
     };
     return {
       ...before,
-      ldap: { ...ldapStateOf(before, this.#context.random), people: this.#people, ...(this.#mappings && { mappings: this.#mappings }) },
+      ldap: {
+        ...ldapStateOf(before, this.#context.random),
+        people: this.#people,
+        ...(this.#mappings && { mappings: this.#mappings }),
+      },
       serviceAccounts: new Map(before.serviceAccounts.entries().map(([accessKey, account]) => [accessKey, moved(account)])),
       keyLocks: before.keyLocks?.map(moved),
     };

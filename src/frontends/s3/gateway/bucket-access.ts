@@ -79,7 +79,9 @@ export async function checkedPolicy(text: string, bucket: string, known: KnownPr
   if (missing.length > 0) await known.requireCurrentKeys();
   const unknown = missing.find((name) => !known.hasKeyNamed(name));
   if (unknown?.includes("=")) {
-    const form = isPersonName(unknown) ? "ldap=NAME needs a percent-encoded name" : "PROVIDER=SUBJECT needs a configured provider, and a percent-encoded subject";
+    const form = isPersonName(unknown)
+      ? "ldap=NAME needs a percent-encoded name"
+      : "PROVIDER=SUBJECT needs a configured provider, and a percent-encoded subject";
     throw new S3Error("MalformedPolicy", `Invalid principal in policy: there is no key ${unknown}. ${form}.`);
   }
   if (unknown !== undefined)

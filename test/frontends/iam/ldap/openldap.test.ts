@@ -34,6 +34,11 @@ describe.if(HAS_SLAPD)("OpenLDAP", () => {
     for (const wrong of ["", "wrong"]) expect(await directory({ tls }).accepts(dn, wrong)).toBe(false);
   });
 
+  test("a DN that does not exist, or that the schema does not allow, has no ID and is no failure", async () => {
+    for (const dn of [`uid=nobody,${PEOPLE}`, `mistyped=anna,${PEOPLE}`])
+      expect(await directory().searching((searches) => searches.idAt({ kind: "user", dn }))).toBeUndefined();
+  });
+
   test.each(["ldaps", "starttls"] as const)("%s refuses an unknown certificate and one for another host", async (tls) => {
     await expect(directory({ tls, authorities: [] }).probe()).rejects.toThrow(/self.signed/);
     await expect(directory({ tls, host: "localhost" }).probe()).rejects.toThrow(/does not match/);

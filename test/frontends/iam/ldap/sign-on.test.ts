@@ -3,7 +3,13 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { DirectoryFailure } from "../../../../src/frontends/iam/ldap/connection.ts";
 import { isManager, mayChangeOwnSecret, mayManageOwnServiceAccounts } from "../../../../src/frontends/iam/managing.ts";
 import { FAILURES_PER_KEY } from "../../../../src/frontends/iam/sign-in-limit.ts";
-import { addUser, attachPolicies, removePolicy, removeUser, setUserEnabled } from "../../../../src/frontends/iam/users/changes.ts";
+import {
+  addUser,
+  attachPolicies,
+  removePolicy,
+  removeUser,
+  setUserEnabled,
+} from "../../../../src/frontends/iam/users/changes.ts";
 import { attachLdapPolicies, detachLdapPolicies } from "../../../../src/frontends/iam/users/ldap-mappings.ts";
 import { endSessionsOf } from "../../../../src/frontends/iam/users/ldap-people.ts";
 import { MINIO_ID_PREFIX } from "../../../../src/frontends/iam/users/model.ts";
@@ -181,7 +187,7 @@ test("a condition on aws:username takes a right away in any spelling, and also b
     statement("Allow", "kept", named("StringNotEquals", "olaf")),
     statement("Deny", "kept", named("StringEquals", "olaf")),
   );
-  const session = await company.signIn("olga");
+  const session = await company.signIn("Olga");
   expect(await company.writable(session, "shared", "of-others", "kept")).toEqual(["kept"]);
   await company.world.changeUsers(addUser("Olga", "secret-of-olga"));
   expect(await company.writable(session, "shared", "of-others", "kept")).toEqual(["kept"]);
