@@ -119,6 +119,7 @@ export const FINDING_KINDS = {
   "oidc-differs": "the gateways have different OpenID Connect providers",
   "ldap-problem": "a gateway cannot check the people of the LDAP directory",
   "ldap-differs": "the gateways have different LDAP base DNs or filters",
+  "ldap-missing": "a gateway refuses the keys of people, because it has no LDAP directory",
   // Buckets, users and policies
   "public-write": "anybody can change a bucket without a key",
   "public-by-acl": "ACLs make a bucket or its objects public",

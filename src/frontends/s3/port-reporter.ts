@@ -3,7 +3,8 @@
 import type { Client } from "../../client/client.ts";
 import { messageOf } from "../../core/base/errors.ts";
 import type { Cancel, Runtime } from "../../core/ports.ts";
-import type { GatewayPort } from "../../core/wire/generated/messages.ts";
+import type { GatewayPort, ProviderReport } from "../../core/wire/generated/messages.ts";
+import { missingDirectoryReport } from "../iam/ldap/missing-report.ts";
 import type { DirectoryWatch } from "../iam/ldap/watch.ts";
 import { providerReports } from "../iam/oidc/provider-reports.ts";
 import type { SingleSignOn } from "../iam/oidc/single-sign-on.ts";
@@ -19,6 +20,8 @@ export class PortReporter {
   readonly #sso: SingleSignOn;
   readonly #directory: DirectoryWatch | undefined;
   #cancel: Cancel = () => {};
+  #missingDirectory: ProviderReport | undefined;
+  #isStopped = false;
 
   constructor(client: Client, runtime: Runtime, ports: readonly GatewayPort[], sso: SingleSignOn, directory?: DirectoryWatch) {
     this.#directory = directory;
@@ -34,14 +37,28 @@ export class PortReporter {
     this.#cancel();
     this.#cancel = timers.after(REPORT_MS, () => this.report(validity));
     providerReports(this.#sso)
-      .then((providers) => (this.#directory === undefined ? providers : [this.#directory.report(), ...providers]))
+      .then((providers) => [this.#directory?.report() ?? this.#missingDirectory ?? [], providers].flat())
       .then((providers) =>
         this.#client.reportPorts(this.#ports.map((port) => ({ ...port, ...validity, ...(!port.console && { providers }) }))),
       )
+      .then(() => this.#noteMissingDirectory(validity))
       .catch((error: unknown) => log.debug("the gateway's ports were not reported", { why: messageOf(error) }));
   }
 
   stop(): void {
+    this.#isStopped = true;
     this.#cancel();
+  }
+
+  /** This follows a report, so that the ports never wait for the users to be read. */
+  async #noteMissingDirectory(validity: Validity | undefined): Promise<void> {
+    if (this.#directory !== undefined || this.#isStopped) return;
+    const { clock, log } = this.#runtime;
+    const missing = missingDirectoryReport((await this.#sso.source.users()).users, clock.wallMs());
+    if (missing?.problem === this.#missingDirectory?.problem || this.#isStopped) return;
+    if (this.#missingDirectory === undefined)
+      log.warn("the keys of the LDAP directory's people are refused, because --ldap is not given");
+    this.#missingDirectory = missing;
+    this.report(validity);
   }
 }

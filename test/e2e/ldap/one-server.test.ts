@@ -73,13 +73,23 @@ test.if(HAS_SLAPD)("people get and lose their access over LDAPS and StartTLS, an
     logs += server.log();
   }
 
+  const doctorAt = async (supernode: string) =>
+    (await run([builtBinary(), "doctor", "--json"], { HOME: home, QDFS_SUPERNODE: supernode })).text;
+  {
+    await using withoutLdap = await launch(root, []);
+    const { supernode } = await withoutLdap.ready;
+    ({ endpoint } = withoutLdap);
+    await until(async () => (await doctorAt(supernode)).includes("ldap-missing"));
+    expect(await outcomes(...held)).not.toContain("ok");
+  }
+
   await slapd.stop();
   mkdirSync(join(home, "CAs"));
   copyFileSync(slapd.certificate, join(home, "CAs/company.crt"));
   await using server = await launch(root, ["--certs-dir", home], builtBinary(), slapd.variables({ SERVER_STARTTLS: "on" }));
   const { supernode, processes } = await server.ready;
   ({ endpoint } = server);
-  const doctor = async () => (await run([builtBinary(), "doctor", "--json"], { HOME: home, QDFS_SUPERNODE: supernode })).text;
+  const doctor = () => doctorAt(supernode);
   await until(async () => (await doctor()).includes("ldap-problem"));
   expect(await outcomes(...held)).toEqual(["ok", "ok", "ok", "ok"]);
   expect((await signIn("anna")).outcome).toStartWith("ServiceUnavailable");

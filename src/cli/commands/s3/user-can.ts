@@ -10,7 +10,8 @@ export class UserCanCommand extends UserCommand {
     details: `
       Says whether gateways allow a user or a service account one S3 action, and shows the statement that decides it. It considers
       the policies of the user, its groups and the bucket, and public access. It exits with 0 for yes, and with 4 for no.
-      For a person of the LDAP directory, NAME is ldap=LOGIN. The directory is asked if they have no key and no recent session.
+      For a person of the LDAP directory, NAME is ldap=LOGIN, and the answer holds for gateways that have the directory.
+      Without its settings, the command knows only people with a key or a recent session.
 
       For ListBucket, KEY is the prefix. Policy conditions are evaluated as if the request came from the address 0.0.0.0,
       without TLS and without optional headers, unless the flags say otherwise.
