@@ -13,6 +13,7 @@ import { dnKey, normalDn } from "../../frontends/iam/policy/dn.ts";
 import { parsePolicy } from "../../frontends/iam/policy/parse.ts";
 import { isPublicRead } from "../../frontends/iam/policy/policies.ts";
 import { checkedSecret } from "../../frontends/iam/users/changes.ts";
+import { isPersonName } from "../../frontends/iam/users/ldap-people.ts";
 import { checkPolicy } from "../../frontends/iam/users/named-policies.ts";
 import { CORS, corsRulesIn } from "../../frontends/s3/gateway/cors.ts";
 import { LIFECYCLE, rulesIn as lifecycleIn } from "../../frontends/s3/gateway/lifecycle.ts";
@@ -62,7 +63,8 @@ const SWITCHES: ReadonlyMap<string, boolean> = new Map(
 export function parseDeclaration(source: Source, surroundings: Surroundings): Declaration {
   const writtenNames = new Map<string, string>();
   const ldapEntry = <Of extends LdapKind>(kind: Of, fields: Fields, dn: string) => {
-    if (normalDn(dn) === undefined)
+    // By its syntax, `ldap=anna` is a DN too.
+    if (normalDn(dn) === undefined || isPersonName(dn))
       throw fields.place.mistake(
         `the name must be a whole DN in quotes, as in [${kind}."cn=design,ou=groups,dc=example,dc=com"]`,
       );

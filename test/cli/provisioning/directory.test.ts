@@ -66,7 +66,8 @@ test("deleting a bucket ends a directory entry's grant, unless a file declares i
 });
 
 test("mistakes in the tables of the directory name their line", async () => {
-  expect(() => declare("[ldap-groups.design]")).toThrow("must be a whole DN");
+  for (const table of ["[ldap-groups.design]", '[ldap-users."ldap=anna"]'])
+    expect(() => declare(table)).toThrow("must be a whole DN");
   expect(() => declare(group("") + group("", DESIGN.toLowerCase()))).toThrow(/store.toml:3: .* the same DN/);
   expect(() => declare(group("absent = true"))).toThrow("the directory decides who exists");
   expect(() => declare(group("enabled = false"))).toThrow('an LDAP group has no field "enabled"');
