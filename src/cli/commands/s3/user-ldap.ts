@@ -11,7 +11,7 @@ export class UserLdapCommand extends QdfsCommand {
   static override usage = Command.Usage({
     details: `
       Tests the connection to the LDAP directory, the account that searches, and the base DNs. With NAME, it also shows the entry
-      and the groups that this login name resolves to. It needs no running store, and asks for no person's password. See
+      and the groups that this login name or DN resolves to. It needs no running store, and asks for no person's password. See
       docs/guides/ldap.md.
     `,
     examples: [
@@ -29,7 +29,7 @@ export class UserLdapCommand extends QdfsCommand {
       throw new QdfsError("BAD_USAGE", "no directory is configured", {
         hint: "Give --ldap FILE, or set QDFS_LDAP or MinIO's variables",
       });
-    const [{ loginNameIn, asked }, { unstoredPerson }, { shownPerson }] = await Promise.all([
+    const [{ loginNameFor, asked }, { unstoredPerson }, { shownPerson }] = await Promise.all([
       import("../../../frontends/iam/ldap/typed-names.ts"),
       import("../../../frontends/iam/users/ldap-people.ts"),
       import("../../../frontends/iam/users/ldap-listing.ts"),
@@ -42,7 +42,7 @@ export class UserLdapCommand extends QdfsCommand {
     const who = bindPassword === "" ? "anonymously" : `as ${bindDn}`;
     output.row({ kind: "ldapDirectory", address, tls, verified, bindDn }, `connected to ${address} ${how}, ${who}`);
     if (this.name === undefined) return Exit.DONE;
-    const name = loginNameIn(this.name);
+    const name = await asked(loginNameFor(directory, this.name));
     const found = await asked(directory.lookUp(name));
     if (found === undefined) throw directory.noSuch("user", name);
     printPerson(output, { ...shownPerson(unstoredPerson(found)), groups: found.groups });

@@ -166,7 +166,7 @@ class UserDetachCommand extends AttachmentCommand {
   static override usage = Command.Usage({
     details: `
       Detaches named policies from a user or a group. A user keeps the policies that it gets through its groups. For an entry that
-      the LDAP directory no longer has, give its DN.
+      the LDAP directory has moved or renamed, give the DN that \`qdfs user ls\` shows.
     `,
     examples: [["Take a policy away from a user", "$0 user detach readwrite --user anna"]],
   });

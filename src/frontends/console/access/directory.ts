@@ -1,6 +1,6 @@
 /** The web console's API calls for the people and groups of the LDAP directory. All are for managers. */
 import type { DirectoryListing, PersonDetails } from "../../../core/views/directory.ts";
-import { holderCalled, mappedHolderCalled, personCalled } from "../../iam/ldap/typed-names.ts";
+import { holderCalled, mappedHolderCalled, recordCalled } from "../../iam/ldap/typed-names.ts";
 import { readUsers } from "../../iam/users/administration.ts";
 import { directoryListingOf, personDetailsOf } from "../../iam/users/ldap-listing.ts";
 import { attachLdapPolicies, detachLdapPolicies } from "../../iam/users/ldap-mappings.ts";
@@ -15,7 +15,7 @@ export async function listDirectory({ client, runtime }: ConsoleRequest): Promis
 
 export async function showPerson({ client, runtime, authority }: ConsoleRequest, name: string): Promise<PersonDetails> {
   const all = await readUsers(client, runtime);
-  return personDetailsOf(all, await atField("name", personCalled(all, authority?.callers.ldap?.directory, name)));
+  return personDetailsOf(all, await atField("name", recordCalled(all, authority?.callers.ldap?.directory, name)));
 }
 
 export function attachToDirectory(request: ConsoleRequest): Promise<LdapHolder> {

@@ -7,7 +7,7 @@ import { personDetailsOf } from "../users/ldap-listing.ts";
 import { attachLdapPolicies, detachLdapPolicies, mappingsFor } from "../users/ldap-mappings.ts";
 import type { LdapHolder, Users } from "../users/model.ts";
 import type { Directory } from "./directory.ts";
-import { enrolling, holderCalled, mappedHolderCalled, personCalled } from "./typed-names.ts";
+import { enrolling, holderCalled, mappedHolderCalled, personCalled, recordCalled } from "./typed-names.ts";
 
 const KEPT_NAMED_MAX = 10;
 
@@ -68,7 +68,7 @@ export async function describePerson(
   typed: string,
 ): Promise<PersonDetails> {
   const all = await users.read();
-  return personDetailsOf(all, await personCalled(all, directory, typed));
+  return personDetailsOf(all, await recordCalled(all, directory, typed));
 }
 
 export async function addKeyOfPerson(

@@ -72,7 +72,10 @@ export function drawSecret(random: Random): string {
 }
 
 export function requireUser({ users }: Users, name: string): User {
-  return users.get(name) ?? refuse("NoSuchUser", `there is no user called ${JSON.stringify(name)}`);
+  const user = users.get(name);
+  if (user !== undefined) return user;
+  const advice = name.startsWith("ldap=") ? ". This works only for local users. For people, see docs/guides/ldap.md" : "";
+  return refuse("NoSuchUser", `there is no user called ${JSON.stringify(name)}${advice}`);
 }
 
 export function requireGroup({ groups }: Users, name: string): Group {

@@ -105,7 +105,9 @@ export function lastRevocation({ oidc }: Users, provider: string, name: string):
   return oidc?.revocations.findLast((one) => one.name === name || one.name === provider);
 }
 
-function noSuchProvider({ users, oidc }: Users, name: string): UsersError {
+function noSuchProvider({ users, oidc, ldap }: Users, name: string): UsersError {
+  if (name === "ldap" && ldap !== undefined)
+    return new UsersError("InvalidArgument", "LDAP sessions end for one person at a time. Give ldap=LOGIN, without --forget");
   if (users.has(name))
     return new UsersError("InvalidArgument", `${name} is a user, whose sessions end with \`qdfs user disable\``);
   const known = !oidc?.providers.length ? "" : `. The providers are: ${oidc.providers.map((one) => one.name).join(", ")}`;

@@ -1,4 +1,5 @@
 /** The calls of `mc idp ldap policy` and `mc idp ldap accesskey`. Only the calls of managers ask the directory. */
+import { loginNameFor, loginNameIn, orFormerHolder } from "../../iam/ldap/typed-names.ts";
 import { dnKey, minioDn, normalDn } from "../../iam/policy/dn.ts";
 import { attachLdapPolicies, detachLdapPolicies, ldapMappings, mappingOf, mappingsFor } from "../../iam/users/ldap-mappings.ts";
 import { findPerson } from "../../iam/users/ldap-people.ts";
@@ -7,7 +8,7 @@ import { UsersError } from "../../iam/users/users-error.ts";
 import { type AdminCall, bodyOf, ldapOf, notManager, parameters, type Routes, timeOf } from "./admin-call.ts";
 import { AdminError, invalidArgument } from "./admin-error.ts";
 import { associationIn, unlessEmpty } from "./policies.ts";
-import { addFor, describeAll, listingIn, NewAccount } from "./service-accounts.ts";
+import { addForPerson, describeAll, listingIn, NewAccount } from "./service-accounts.ts";
 
 const openTo = "owners of service accounts";
 
@@ -22,9 +23,11 @@ export const LDAP_ROUTES: Routes = {
 
 async function associate(call: AdminCall, field: "policiesAttached" | "policiesDetached"): Promise<object> {
   const ldap = ldapOf(call);
-  const { kind, name, policies } = associationIn(call);
+  const { kind, name: typed, policies } = associationIn(call);
+  const name = loginNameIn(typed);
   const isAttach = field === "policiesAttached";
-  const holder = await (isAttach ? ldap.directory.resolve(kind, name) : ldap.holderToDetach(kind, name));
+  const orFormer = orFormerHolder(await call.users(), kind, name);
+  const holder = await (isAttach ? ldap.directory.resolve(kind, name) : ldap.holderToDetach(kind, name).catch(orFormer));
   const { before, after } = await call.change((isAttach ? attachLdapPolicies : detachLdapPolicies)(holder, policies));
   const has = (all: Users, policy: string): boolean => mappingOf(all, holder)?.policies.includes(policy) === true;
   const changed = policies.filter((policy) => has(before, policy) !== has(after, policy));
@@ -40,7 +43,7 @@ async function entities(call: AdminCall): Promise<object> {
   const ofGroups = (found: readonly (LdapMapping | undefined)[]): object[] | undefined =>
     unlessEmpty(found.flatMap((one) => (one?.kind === "group" ? { group: minioDn(one.dn), policies: one.policies } : [])));
   const holderOf = (kind: LdapHolder["kind"], name: string): Promise<LdapHolder | undefined> =>
-    ldap.holderToDetach(kind, name).catch(unlessUnknown);
+    ldap.holderToDetach(kind, loginNameIn(name)).catch(unlessUnknown);
   const [userMappings, groupMappings]: [object[], (LdapMapping | undefined)[]] = [[], []];
   for (const name of users) {
     const holder = await holderOf("user", name);
@@ -77,12 +80,8 @@ async function addKey(call: AdminCall): Promise<object> {
   const body = bodyOf(call, NewAccount);
   const named = isSelf(call, body.targetUser) ? undefined : body.targetUser;
   if (named !== undefined && !call.isManager) throw notManager();
-  const person = named === undefined ? ownPerson(call) : await ldap.enrol(named);
-  return await addFor(call, person.name, body, (before) => {
-    // The name may have passed to somebody else meanwhile.
-    if (before.ldap?.people.get(person.name)?.id !== person.id) throw ldap.directory.noSuch("user", person.loginName);
-    return before;
-  });
+  const person = named === undefined ? ownPerson(call) : await ldap.enrol(await loginNameFor(ldap.directory, named));
+  return await addForPerson(call, person, body);
 }
 
 async function listKeys(call: AdminCall): Promise<object> {

@@ -4,14 +4,26 @@
  */
 import * as v from "valibot";
 import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
-import { minioDn } from "../../iam/policy/dn.ts";
+import { loginNameFor } from "../../iam/ldap/typed-names.ts";
+import { dnKey, minioDn } from "../../iam/policy/dn.ts";
 import { parseJson } from "../../iam/policy/parse.ts";
 import { addAs, type Owner, removeAs, requireVisible, updateAs } from "../../iam/service-accounts.ts";
 import { type Change, drawSecret, ensureRootUser, inOrder, ROOT_USER } from "../../iam/users/changes.ts";
 import { mappingsFor } from "../../iam/users/ldap-mappings.ts";
-import { groupsOf, type ServiceAccount, serviceAccountsOf, type Users } from "../../iam/users/model.ts";
+import { findPerson } from "../../iam/users/ldap-people.ts";
+import { groupsOf, ownerOf, type Person, type ServiceAccount, serviceAccountsOf, type Users } from "../../iam/users/model.ts";
 import { policyNamed } from "../../iam/users/named-policies.ts";
-import { type AdminCall, bodyOf, isEnabledIn, notManager, parameter, parameters, type Routes, timeOf } from "./admin-call.ts";
+import {
+  type AdminCall,
+  bodyOf,
+  isEnabledIn,
+  ldapOf,
+  notManager,
+  parameter,
+  parameters,
+  type Routes,
+  timeOf,
+} from "./admin-call.ts";
 import { AdminError, invalidArgument } from "./admin-error.ts";
 import { documentOf } from "./policies.ts";
 import { listedUsers } from "./users.ts";
@@ -65,16 +77,21 @@ export const SERVICE_ACCOUNT_ROUTES: Routes = {
 async function add(call: AdminCall): Promise<object> {
   const body = bodyOf(call, NewAccount);
   const user = ownerNamed(call, body.targetUser);
+  if (user !== call.self && call.ldap !== undefined && isOfDirectory(user))
+    return await addForPerson(call, await call.ldap.enrol(await loginNameFor(call.ldap.directory, user)), body);
   return await addFor(call, user, body, user === ROOT_USER ? ensureRootUser() : inOrder());
 }
 
+export async function addForPerson(call: AdminCall, person: Person, body: v.InferOutput<typeof NewAccount>): Promise<object> {
+  return await addFor(call, person.name, body, (before) => {
+    // The name may have passed to somebody else meanwhile.
+    if (before.ldap?.people.get(person.name)?.id !== person.id) throw ldapOf(call).directory.noSuch("user", person.loginName);
+    return before;
+  });
+}
+
 /** `first` runs in the same change, before the account is added. */
-export async function addFor(
-  call: AdminCall,
-  user: string,
-  body: v.InferOutput<typeof NewAccount>,
-  first: Change,
-): Promise<object> {
+async function addFor(call: AdminCall, user: string, body: v.InferOutput<typeof NewAccount>, first: Change): Promise<object> {
   const { accessKey = call.random.hex(20).toUpperCase(), secretKey = drawSecret(call.random) } = body;
   const settings = {
     secretKey,
@@ -126,7 +143,7 @@ async function accessKeyInfo(call: AdminCall): Promise<object> {
 async function list(call: AdminCall): Promise<object> {
   const user = ownerNamed(call, call.request.query.get("user") || undefined);
   const all = await call.users();
-  return { accounts: describeAll(call, all, serviceAccountsOf(all, user)) };
+  return { accounts: describeAll(call, all, serviceAccountsOf(all, storedName(all, user))) };
 }
 
 /** What a listing of several owners' keys asks for. `owners` is the parameter that names them. */
@@ -148,10 +165,12 @@ async function listByUser(call: AdminCall): Promise<object> {
   const { named, isForAll, listType } = listingIn(call, "users");
   const all = await call.users();
   const byUser = Map.groupBy(all.serviceAccounts.values(), ({ user }) => user);
-  const asked = named.length === 0 ? [call.self] : named.map((name) => ownerNamed(call, name));
+  const asked = named.length === 0 ? [call.self] : named.map((name) => storedName(all, ownerNamed(call, name)));
   const owners = isForAll ? [...listedUsers(all).map(({ name }) => name), ROOT_USER] : asked;
   const entries = owners
-    .filter((user) => (all.users.has(user) || user === call.self) && (listType !== "svcacc-only" || byUser.has(user)))
+    .filter(
+      (user) => (ownerOf(all, user) !== undefined || user === call.self) && (listType !== "svcacc-only" || byUser.has(user)),
+    )
     .map((user) => {
       const serviceAccounts = describeAll(call, all, listType === "users-only" ? [] : (byUser.get(user) ?? []));
       return [shownName(call, user), { serviceAccounts, stsKeys: null }];
@@ -162,8 +181,18 @@ async function listByUser(call: AdminCall): Promise<object> {
 /** The user that a request names, or by default the caller. */
 function ownerNamed(call: AdminCall, name: string | undefined): string {
   if (name === undefined || name === call.accessKey) return call.self;
+  if (call.person !== undefined && (name === call.person.name || dnKey(name) === dnKey(call.person.dn))) return call.self;
   if (!call.isManager) throw notManager();
   return name;
+}
+
+/** Here, a person is named by a DN or as `ldap=NAME`. A plain name always means a local user. */
+function isOfDirectory(name: string): boolean {
+  return name.includes("=");
+}
+
+function storedName(all: Users, name: string): string {
+  return (isOfDirectory(name) ? findPerson(all, name)?.name : undefined) ?? name;
 }
 
 function shownName(call: AdminCall, user: string): string {

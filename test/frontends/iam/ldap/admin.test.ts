@@ -92,3 +92,30 @@ test("a manager makes and sees the keys of everybody, and people only their own"
     serviceAccounts: [{ accessKey: "of-anna", parentUser: ANNA_IN_MINIO, accountStatus: "off" }],
   });
 });
+
+test("the calls for service accounts take a person's DN and ldap=NAME, but a plain name means a local user", async () => {
+  const cara = directory.addPerson("cara");
+  const add = (route, targetUser, accessKey) => call(undefined, `PUT ${route}add-service-account`, {}, { targetUser, accessKey });
+  await add("", cara, "key-1");
+  await add("", "ldap=CARA", "key-2");
+  await add("idp/ldap/", cara, "key-3");
+  await add("idp/ldap/", "ldap=cara", "key-4");
+  expect(await add("", "cara", "key-5")).toBe("XMinioAdminNoSuchUser");
+  const list = (who, user) => call(who, "GET list-service-accounts", { user });
+  const accounts = [1, 2, 3, 4].map((number) => ({ accessKey: `key-${number}`, parentUser: cara }));
+  for (const who of [undefined, "cara"])
+    for (const user of [cara.toUpperCase(), "ldap=cara"]) expect(await list(who, user)).toMatchObject({ accounts });
+  expect([await list(undefined, "cara"), await list("bert", cara)]).toEqual([{ accounts: null }, "AccessDenied"]);
+  expect(await call("bert", "PUT add-service-account", {}, { targetUser: cara })).toBe("AccessDenied");
+  expect(await call(undefined, "GET list-access-keys-bulk", { users: cara, listType: "all" })).toMatchObject({
+    "ldap=cara": { serviceAccounts: accounts },
+  });
+});
+
+test("a deleted group is detached by its name, but gets no further policy", async () => {
+  const old = directory.addGroup("old", []);
+  await attach({ group: "old" });
+  directory.remove(old);
+  expect(await attach({ group: "old", policies: ["readwrite"] })).toBe("XMinioAdminNoSuchGroup");
+  expect(await attach({ group: "OLD" }, "detach")).toMatchObject({ policiesDetached: ["readonly"] });
+});
