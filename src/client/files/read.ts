@@ -347,7 +347,8 @@ async function callAndReportAnswer(
 function describe(body: RequestBody, { held }: AnswerBody): string {
   if (!held) return "answered";
   if (isAbsent(held.ballot)) return "does not hold the file";
-  const what = body.read?.want !== Want.BALLOT && held.contentHeld ? `the version and ${formatContent(body, held)}` : "the version";
+  const what =
+    body.read?.want !== Want.BALLOT && held.contentHeld ? `the version and ${formatContent(body, held)}` : "the version";
   return held.chosen ? `${what}, known to be safe` : what;
 }
 
