@@ -127,6 +127,19 @@ test("no row is thinned while a replica does not answer the check", async () => 
   expect(forms([1, 2, 3])).toEqual([1, 1, 1]);
 });
 
+test("an older version is thinned although the head in its row is damaged", async () => {
+  await start();
+  await put();
+  cluster.runtime.advance(100);
+  const { store } = cluster.disk(1);
+  const { head, operationId } = rowOf(1);
+  expect(store.rows.damageHead("/f")).toBe(true);
+  await put(BYTES.toReversed());
+  expectBecomes(2);
+  expect(piecesNeeded(store.content("/f", operationId), headCodec.decode(head).current)).toBe(2);
+  expect(await read({ version: 1 })).toEqual(BYTES);
+});
+
 test("the only intact copy is not thinned", async () => {
   await start();
   await put();

@@ -13,6 +13,7 @@ import { ROW_PLACES, rowShardOf } from "../../core/erasure/row-shard.ts";
 import { CONTROL_CALL_MS, MIB, PIECES_ASKED_MAX } from "../../core/limits.ts";
 import { sameBallot } from "../../core/register/ballot.ts";
 import { isInline } from "../../core/register/head.ts";
+import { versionsOf } from "../../core/register/holdings.ts";
 import { descriptionIn } from "../../core/register/part.ts";
 import { readableHead } from "../../core/wire/codec.ts";
 import type { ClusterMap, Configuration, Version, WantedPiece } from "../../core/wire/generated/messages.ts";
@@ -82,7 +83,7 @@ export class ThinBatch {
   #add(row: Row): void {
     const { checks, maps, peers, replica } = this.#parts;
     const { path, sequence } = row;
-    const version = readableHead(row.head)?.current;
+    const version = readableHead(row.head)?.current ?? this.#versionOfDamaged(row);
     if (version === undefined || !mayBeThin(maps.map, path, version) || maps.numberOf(path) === undefined) return;
     const { ballot, head } = replica.accepted(path);
     const { sizeBytes, checksum, operation } = version;
@@ -101,6 +102,13 @@ export class ThinBatch {
     if (piece.k > 1) return void this.#steps.push({ ...step, shard: undefined });
     const place = thinPlaceOf(maps.self, replicas, ROW_PLACES);
     if (place !== undefined) this.#steps.push({ ...step, shard: rowShardOf(piece.bytes, version, k, place) });
+  }
+
+  /** No repair rewrites the damaged head in the row of an older version, so the file's present head says what that row holds. */
+  #versionOfDamaged({ path, sequence }: Row): Version | undefined {
+    const { replica, store } = this.#parts;
+    const head = readableHead(replica.accepted(path).head);
+    return head && versionsOf(head).find(({ operation }) => store.sequenceOf(path, operation.random) === sequence);
   }
 
   async run(): Promise<void> {
