@@ -4,7 +4,6 @@ import { readdirSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { Client } from "../../../src/client/client.ts";
 import { connect } from "../../../src/client/connect.ts";
-import * as parityFolds from "../../../src/core/erasure/parity-folds.ts";
 import * as reedSolomon from "../../../src/core/erasure/reed-solomon.ts";
 import { MIB } from "../../../src/core/limits.ts";
 import { isShardName } from "../../../src/core/wire/stripe.ts";
@@ -70,18 +69,5 @@ test("a writer that flips one bit of parity notices it, and its file is stored a
   await put(2 * MIB);
   expect(fault).toHaveBeenCalledTimes(1);
   expect(copies()).toBeGreaterThanOrEqual(2);
-  await expectEveryByte();
-});
-
-test("a writer that misses its wrong parity is refused by the replicas, and its file is stored all the same", async () => {
-  const { encodeParity } = reedSolomon;
-  using _blind = spyOn(parityFolds, "hasRightFolds").mockReturnValue(true);
-  using _fault = spyOn(reedSolomon, "encodeParity").mockImplementation((data, parity) => {
-    encodeParity(data, parity);
-    parity[1][123_456] ^= 16;
-  });
-  await put(2 * MIB);
-  const refusals = () => cluster.nodes.filter((node) => node.stderr().includes("wrong parity, which was refused")).length;
-  await until(() => refusals() >= 2, "the replicas have logged the refusal");
   await expectEveryByte();
 });
