@@ -30,8 +30,7 @@ export function showSignIn(app: HTMLElement, onSignedIn: () => void, refusal: Si
 function SignInForm({ onSignedIn, refusal }: { readonly onSignedIn: () => void; readonly refusal: SignOnFailure | undefined }) {
   const [failure, fail] = useState("");
   const { answer } = useAnswer("methods", () => askOnce<SignInMethods>("sign-in-methods"));
-  const { providers = [], hasDirectory = false } = answer ?? {};
-  const hasProviders = providers.length > 0;
+  const hasProviders = answer !== undefined && answer.providers.length > 0;
   const first = useRef<HTMLInputElement>(null);
   useLayoutEffect(() => first.current?.focus(), []);
   const signIn = (form: HTMLFormElement): void => {
@@ -49,17 +48,17 @@ function SignInForm({ onSignedIn, refusal }: { readonly onSignedIn: () => void; 
       >
         <Logo />
         <h1>Sign in to qdfs</h1>
-        {hasProviders && <ProviderButtons providers={providers} refusal={refusal} />}
+        {hasProviders && <ProviderButtons providers={answer.providers} refusal={refusal} />}
         <p class="soft">
           {hasProviders ? "Or use" : "Use"}{" "}
-          {hasDirectory ? "your company login, or an access key." : "your own access key, or the root key."}
+          {answer?.hasDirectory ? "your company login, or an access key." : "your own access key, or the root key."}
         </p>
         <label>
-          {hasDirectory ? "Name or access key" : "Access key"}
+          {answer?.hasDirectory ? "Name or access key" : "Access key"}
           <input name="accessKey" autocomplete="username" autocapitalize="off" spellcheck={false} required ref={first} />
         </label>
         <label>
-          {hasDirectory ? "Password or secret key" : "Secret key"}
+          {answer?.hasDirectory ? "Password or secret key" : "Secret key"}
           <input name="secretKey" type="password" autocomplete="current-password" required />
         </label>
         <button type="submit" class={hasProviders ? undefined : "main"}>
