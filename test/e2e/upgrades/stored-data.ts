@@ -51,6 +51,9 @@ async function fill(store: Store, bucket: string, ...keys: readonly string[]): P
   for (const key of keys) await send(store, "PUT", `/${bucket}/${key}`, key);
 }
 
+/** From 0.11.0 on, a store refuses the programs of earlier releases. */
+const acceptsRelease1 = ({ env, options }: Store): boolean => "QDFS_SUPERNODE" in env && options.minor < 11;
+
 /** Changes a setting with the command of 0.1.0, which leaves the settings that it does not know beside it. */
 async function setAsRelease1({ env }: Store, ...args: readonly string[]): Promise<void> {
   expect(await runCommand(releaseOf(RELEASE_0_1_0.commit), ["bucket", "set", ...args], { env })).toMatchObject({ exit: 0 });
@@ -80,7 +83,7 @@ export const STORED_DATA: readonly StoredData[] = [
     name: "the newest formats",
     since: 10,
     async store(store) {
-      await store.ok(["upgrade-store"]);
+      if (store.options.minor === 10) await store.ok(["upgrade-store"]);
       await fill(store, "newest");
       const content = bytesOf(200 * KIB, 10);
       await send(store, "PUT", "/newest/inline", content);
@@ -207,6 +210,7 @@ export const STORED_DATA: readonly StoredData[] = [
     async store(store) {
       for (const bucket of ["policy", "closed"]) {
         await fill(store, bucket, "open/a", "open/secret", "private");
+        if (store.options.minor >= 11) await store.ok(["bucket", "set", bucket, "--public-acls", "honor"]);
         await send(store, "PUT", `/${bucket}/by-acl`, "x", { "x-amz-acl": "public-read" });
         const rules = [statement("Allow", "s3:GetObject", `${bucket}/open/*`), statement("Deny", "s3:GetObject", `${bucket}/*t`)];
         await send(
@@ -216,7 +220,7 @@ export const STORED_DATA: readonly StoredData[] = [
           policyOf(...rules.slice(0, bucket === "closed" ? 1 : 2).map((rule) => ({ ...rule, Principal: "*" }))),
         );
       }
-      if ("QDFS_SUPERNODE" in store.env) await setAsRelease1(store, "closed", "--public", "none");
+      if (acceptsRelease1(store)) await setAsRelease1(store, "closed", "--public", "none");
       else await store.ok(["bucket", "set", "closed", "--public", "none"]);
       return async (store) => {
         await expectStatuses(store, undefined, {
@@ -295,7 +299,7 @@ export const STORED_DATA: readonly StoredData[] = [
   {
     name: "versioning that an older command has given a bucket without a trash",
     since: 2,
-    needs: ({ env }) => "QDFS_SUPERNODE" in env,
+    needs: acceptsRelease1,
     async store(store) {
       await fill(store, "no-trash");
       await store.ok(["bucket", "set", "no-trash", "--trash", "off"]);
