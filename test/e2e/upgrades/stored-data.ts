@@ -240,9 +240,12 @@ export const STORED_DATA: readonly StoredData[] = [
     needs: ({ isSecure }) => isSecure,
     async store(store) {
       const command = store.options.minor >= 3 ? ["key", "create"] : ["token", "create", "--s3"];
-      const create = (name: string, role: string) => store.json(...command, "--name", name, "--role", role, "--prefix", "/keys");
+      const create = (name: string, role: string, ...more: string[]) =>
+        store.json(...command, "--name", name, "--role", role, "--prefix", "/keys", ...more);
+      // From 0.11.0 on, a new writer changes a bucket's settings only with this flag.
+      const forSettings = store.options.minor >= 11 ? ["--policies"] : [];
       await fill(store, "keys", "a");
-      const [reader, writer] = [await create("reader", "reader"), await create("writer", "writer")];
+      const [reader, writer] = [await create("reader", "reader"), await create("writer", "writer", ...forSettings)];
       const revoked = await create("revoked", "writer");
       await store.ok([command[0], "revoke", "revoked"]);
       // The gateways of early releases read the keys at most once a second, also for a key that they do not know.
