@@ -86,10 +86,8 @@ test("where no code can be used, the default is at most five copies, and only th
 
 test("with the real placement, a wider quorum survives any one of three machines or zones, and its code is no risk", () => {
   const machine = fc.record({ size: fc.integer({ min: 1, max: 5 }), zone: fc.constantFrom("", "", "b", "c") });
-  const property = fc.property(
-    fc.array(machine, { minLength: 3, maxLength: 6 }),
-    fc.integer({ min: 2, max: 4 }),
-    (all, failures) => {
+  fc.assert(
+    fc.property(fc.array(machine, { minLength: 3, maxLength: 6 }), fc.integer({ min: 2, max: 4 }), (all, failures) => {
       const disks = all.flatMap(({ size, zone }, host) => Array.from({ length: size }, () => ({ hostId: `h${host}`, zone })));
       const { quorum, codes } = planProtection(disks, { failures });
       fc.pre(quorum.n > 3);
@@ -105,7 +103,7 @@ test("with the real placement, a wider quorum survives any one of three machines
           expect(left(sets[0].nodes)).toBeGreaterThanOrEqual(Math.max(quorum.w, quorum.r));
           expect(left(shardHoldersOf(map, partition))).toBeGreaterThanOrEqual(map.storage?.k ?? 0);
         }
-    },
+    }),
+    { numRuns: 150, seed: 1 },
   );
-  fc.assert(property, { numRuns: 150, seed: 1 });
 });

@@ -12,13 +12,15 @@ const stripes = fc.record({
 });
 
 test("a right stripe passes, and one with any flipped bit does not", () => {
-  const property = fc.property(stripes, fc.nat(), fc.nat(), fc.nat(7), (code, place, at, bit) => {
-    const { shards } = encodeStripe(bytesOf(code.k * code.shardBytes), code);
-    expect(hasRightFolds(shards, code.k)).toBe(true);
-    shards[place % shards.length][at % code.shardBytes] ^= 1 << bit;
-    expect(hasRightFolds(shards, code.k)).toBe(false);
-  });
-  fc.assert(property, { numRuns: 60 });
+  fc.assert(
+    fc.property(stripes, fc.nat(), fc.nat(), fc.nat(7), (code, place, at, bit) => {
+      const { shards } = encodeStripe(bytesOf(code.k * code.shardBytes), code);
+      expect(hasRightFolds(shards, code.k)).toBe(true);
+      shards[place % shards.length][at % code.shardBytes] ^= 1 << bit;
+      expect(hasRightFolds(shards, code.k)).toBe(false);
+    }),
+    { numRuns: 60 },
+  );
 });
 
 test.each([1, 16, 64, 4_096, 16_384])("an encoder that makes the same mistake every %d bytes is caught", (period) => {
