@@ -14,7 +14,7 @@ import {
   webhookName,
 } from "../../core/base/register-name.ts";
 import { DAY_MS, parseSeconds } from "../../core/base/units.ts";
-import type { WebhookOptions } from "../../frontends/s3/webhooks/webhook.ts";
+import type { WebhookOptions } from "../../frontends/s3/notifications/webhook.ts";
 import { type Environment, secretOfVariable } from "../../host/local/small-file.ts";
 
 export function webhookOption() {

@@ -10,7 +10,7 @@ import { isWildcard } from "../../core/cluster/map/hosts.ts";
 import { isBucketName } from "../../frontends/buckets/bucket-name.ts";
 import type { LdapConfig } from "../../frontends/iam/ldap/config.ts";
 import type { ProviderConfig } from "../../frontends/iam/oidc/config.ts";
-import type { WebhookOptions } from "../../frontends/s3/webhooks/webhook.ts";
+import type { WebhookOptions } from "../../frontends/s3/notifications/webhook.ts";
 import { isMissing } from "../../host/local/local-failure.ts";
 import { type Environment, secretOfVariable } from "../../host/local/small-file.ts";
 import { asDataDirFailure, isMachineDirectory, isServerDirectory } from "../../host/supervisor/up-directory.ts";

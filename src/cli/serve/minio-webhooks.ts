@@ -3,7 +3,7 @@ import { unescape as percentDecoded } from "node:querystring";
 import { QdfsError } from "../../core/base/errors.ts";
 import { stripQuotes } from "../../core/base/text.ts";
 import { arnOf, webhookIn } from "../../core/bucket-settings/notification-rules.ts";
-import type { WebhookOptions } from "../../frontends/s3/webhooks/webhook.ts";
+import type { WebhookOptions } from "../../frontends/s3/notifications/webhook.ts";
 import type { Environment } from "../../host/local/small-file.ts";
 import { webhookTimeoutMs } from "../flags/webhook-flag.ts";
 

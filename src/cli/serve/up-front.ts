@@ -4,7 +4,7 @@ import { QdfsError } from "../../core/base/errors.ts";
 import { parseCount } from "../../core/base/units.ts";
 import type { LdapConfig } from "../../frontends/iam/ldap/config.ts";
 import type { ProviderConfig } from "../../frontends/iam/oidc/config.ts";
-import type { WebhookOptions } from "../../frontends/s3/webhooks/webhook.ts";
+import type { WebhookOptions } from "../../frontends/s3/notifications/webhook.ts";
 import { parseBucket } from "../flags/bucket-flag.ts";
 import { HOST_DEFAULT, S3_PORT_OFFSET } from "../flags/defaults.ts";
 import { gatewayCountOf } from "../flags/gateways-flag.ts";

@@ -1,4 +1,6 @@
-/** The stored progress of a webhook. Gateways write it (s3/webhooks), and DataNodes read it before they purge (P60). Pure. */
+/**
+ * The stored progress of a webhook. Gateways write it (s3/notifications), and DataNodes read it before they purge (P60). Pure.
+ */
 import * as v from "valibot";
 import { withoutBookmarks } from "../cluster/map/position.ts";
 

@@ -9,7 +9,7 @@ import { continuedProgress, resumePoint } from "../../core/bucket-settings/webho
 import type { WebhookDelay } from "../../core/doctor/observations.ts";
 import { PROBE_MS } from "../../core/limits.ts";
 import type { BucketLister } from "../buckets/buckets.ts";
-import { readLease } from "../s3/webhooks/lease.ts";
+import { readLease } from "../s3/notifications/lease.ts";
 
 /** A gateway renews its lease every few seconds. If it has not done so for this long, it has ended. */
 const ABANDONED_MS = 60_000;

@@ -6,7 +6,7 @@ import { webhookIn } from "../../core/bucket-settings/notification-rules.ts";
 import type { RefusedObject } from "../../core/bucket-settings/webhook-progress.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { type BucketLister, Buckets } from "../buckets/buckets.ts";
-import { readLease } from "../s3/webhooks/lease.ts";
+import { readLease } from "../s3/notifications/lease.ts";
 
 export interface Refusals {
   readonly webhook: string;

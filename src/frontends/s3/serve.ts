@@ -57,6 +57,12 @@ import { listenOn } from "./listen-on.ts";
 import { RequestLog, requestLogMetrics } from "./log/request-log.ts";
 import { ownMachineMetrics } from "./machine-metrics.ts";
 import { MirrorMetrics } from "./mirror/metrics.ts";
+import { type EventSource, EventSources } from "./notifications/event-sources.ts";
+import { WebhookFormats } from "./notifications/formats.ts";
+import { webhookMetrics } from "./notifications/metrics.ts";
+import { Notifier } from "./notifications/notifier.ts";
+import { ReadNotifier } from "./notifications/read-notifier.ts";
+import { Webhook, type WebhookOptions } from "./notifications/webhook.ts";
 import { PortReporter } from "./port-reporter.ts";
 import { ProvisionMetrics } from "./provision-metrics.ts";
 import { requestMemory } from "./request-memory.ts";
@@ -64,12 +70,6 @@ import { gatewayCountMetrics, RequestMeter } from "./request-meter.ts";
 import { respond } from "./respond.ts";
 import { answerServiceRoute, type ServiceRoutes } from "./service-routes.ts";
 import { currentTraceparent } from "./tracing.ts";
-import { type EventSource, EventSources } from "./webhooks/event-sources.ts";
-import { WebhookFormats } from "./webhooks/formats.ts";
-import { webhookMetrics } from "./webhooks/metrics.ts";
-import { Notifier } from "./webhooks/notifier.ts";
-import { ReadNotifier } from "./webhooks/read-notifier.ts";
-import { Webhook, type WebhookOptions } from "./webhooks/webhook.ts";
 
 interface CacheOptions {
   readonly directory: string;

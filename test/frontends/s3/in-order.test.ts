@@ -1,6 +1,6 @@
 /** Several events are worked on at a time, but those of one file in their order. */
 import { beforeEach, expect, test } from "bun:test";
-import { InOrder } from "../../../src/frontends/s3/webhooks/in-order.ts";
+import { InOrder } from "../../../src/frontends/s3/notifications/in-order.ts";
 
 let ending: AbortController;
 let events: InOrder;

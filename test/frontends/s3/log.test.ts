@@ -8,9 +8,9 @@ import { defaultSettings } from "../../../src/core/bucket-settings/settings.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { AccessKeys } from "../../../src/frontends/iam/access-keys.ts";
 import { Gateway } from "../../../src/frontends/s3/gateway/gateway.ts";
-import { WebhookFormats } from "../../../src/frontends/s3/webhooks/formats.ts";
-import { Notifier } from "../../../src/frontends/s3/webhooks/notifier.ts";
-import { Webhook } from "../../../src/frontends/s3/webhooks/webhook.ts";
+import { WebhookFormats } from "../../../src/frontends/s3/notifications/formats.ts";
+import { Notifier } from "../../../src/frontends/s3/notifications/notifier.ts";
+import { Webhook } from "../../../src/frontends/s3/notifications/webhook.ts";
 import { S3Error } from "../../../src/frontends/s3-protocol/s3-error.ts";
 import { MemoryCluster } from "../../datanode/memory-cluster.ts";
 

@@ -1,6 +1,6 @@
 /** The retries of objects whose notifications a webhook has refused. */
 import { expect, test } from "bun:test";
-import { REFUSED_MAX, RefusedObjects } from "../../../src/frontends/s3/webhooks/refused.ts";
+import { REFUSED_MAX, RefusedObjects } from "../../../src/frontends/s3/notifications/refused.ts";
 
 const at = (version, writtenAtMs = version) => ({ version, writtenAtMs });
 

@@ -4,7 +4,7 @@ import { REST_AFTER_MS, Rest } from "../../../src/core/base/concurrency/rest.ts"
 import { webhookName } from "../../../src/core/base/register-name.ts";
 import type { ProgressByBucket } from "../../../src/core/bucket-settings/webhook-progress.ts";
 import { Lease } from "../../../src/frontends/buckets/lease.ts";
-import { encodeLease, readLease, WebhookLease } from "../../../src/frontends/s3/webhooks/lease.ts";
+import { encodeLease, readLease, WebhookLease } from "../../../src/frontends/s3/notifications/lease.ts";
 import { MemoryCluster } from "../../datanode/memory-cluster.ts";
 
 const NEVER = new AbortController().signal;

@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import { webhookTimeoutMs } from "../../../src/cli/flags/webhook-flag.ts";
 import { minioWebhooksOf } from "../../../src/cli/serve/minio-webhooks.ts";
-import { Webhook } from "../../../src/frontends/s3/webhooks/webhook.ts";
+import { Webhook } from "../../../src/frontends/s3/notifications/webhook.ts";
 import { until } from "../../support/patience.ts";
 
 /** Without `answer`, the requests wait in `held`. */

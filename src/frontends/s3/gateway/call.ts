@@ -17,9 +17,9 @@ import { invalidValue } from "../../s3-protocol/s3-error.ts";
 import { header } from "../../s3-protocol/target.ts";
 import { isTrue } from "../../s3-protocol/values.ts";
 import type { RequestRecord } from "../log/request-record.ts";
+import type { EventSources } from "../notifications/event-sources.ts";
+import type { ReadNotifier } from "../notifications/read-notifier.ts";
 import type { Reservation } from "../request-memory.ts";
-import type { EventSources } from "../webhooks/event-sources.ts";
-import type { ReadNotifier } from "../webhooks/read-notifier.ts";
 import type { Listeners } from "./listeners.ts";
 import type { Views } from "./views.ts";
 

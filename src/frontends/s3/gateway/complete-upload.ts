@@ -40,7 +40,7 @@ import { S3Error } from "../../s3-protocol/s3-error.ts";
 import { header, nameOf } from "../../s3-protocol/target.ts";
 import { oneOf } from "../../s3-protocol/values.ts";
 import { xml } from "../../s3-protocol/xml.ts";
-import { sourceOf } from "../webhooks/event-sources.ts";
+import { sourceOf } from "../notifications/event-sources.ts";
 import type { Call, S3Response } from "./call.ts";
 import { conditionally, untilUnchanged } from "./conditions.ts";
 import { requireKeyOf } from "./customer-keys.ts";

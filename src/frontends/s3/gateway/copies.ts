@@ -41,7 +41,7 @@ import { S3Error } from "../../s3-protocol/s3-error.ts";
 import { copySource, header, nameOf, type Target } from "../../s3-protocol/target.ts";
 import { oneOf } from "../../s3-protocol/values.ts";
 import { xml } from "../../s3-protocol/xml.ts";
-import { sourceOf } from "../webhooks/event-sources.ts";
+import { sourceOf } from "../notifications/event-sources.ts";
 import { aclHeaders } from "./acl.ts";
 import type { Call, S3Response } from "./call.ts";
 import { checkConditions, conditionally, untilVersionStays } from "./conditions.ts";

@@ -16,8 +16,8 @@ import {
 import { USER_RECHECK_MS } from "../../iam/known-users.ts";
 import { permissionFor } from "../../iam/needs.ts";
 import { asS3Error, invalidValue, refused, S3Error } from "../../s3-protocol/s3-error.ts";
-import { minioRecordOf } from "../webhooks/minio-record.ts";
-import { eventNameOf, isFetchedFromMinio, type ObjectChange, storedVersionOf } from "../webhooks/notification.ts";
+import { minioRecordOf } from "../notifications/minio-record.ts";
+import { eventNameOf, isFetchedFromMinio, type ObjectChange, storedVersionOf } from "../notifications/notification.ts";
 import type { Call, S3Response } from "./call.ts";
 import type { Listener, ReadEvent } from "./listeners.ts";
 

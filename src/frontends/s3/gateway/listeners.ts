@@ -6,7 +6,7 @@ import type { CacheGroup } from "../../../client/cluster/cache-group.ts";
 import type { WatchEvent } from "../../../client/types.ts";
 import type { Timers } from "../../../core/ports.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
-import type { ObjectRead } from "../webhooks/notification.ts";
+import type { ObjectRead } from "../notifications/notification.ts";
 
 /** Each listener keeps one request open at a SuperNode. */
 const LISTENERS_MAX = 256;

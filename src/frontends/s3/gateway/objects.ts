@@ -15,7 +15,7 @@ import { fits } from "../../s3-protocol/part-checksums.ts";
 import type { Payload } from "../../s3-protocol/payload.ts";
 import { refused } from "../../s3-protocol/s3-error.ts";
 import { header, nameOf, targetOf } from "../../s3-protocol/target.ts";
-import { sourceOf } from "../webhooks/event-sources.ts";
+import { sourceOf } from "../notifications/event-sources.ts";
 import { aclHeaders } from "./acl.ts";
 import { type Call, lockOptions, type S3Response } from "./call.ts";
 import { checkConditions, checkSizeCondition, conditionally } from "./conditions.ts";

@@ -14,7 +14,7 @@ import { partChecksums } from "../../s3-protocol/part-checksums.ts";
 import { invalidValue, S3Error } from "../../s3-protocol/s3-error.ts";
 import { ENVELOPE_ID, envelopeDocumentOf, envelopeIdOf, STORED } from "../../s3-protocol/stored-bytes.ts";
 import { header, nameOf, targetOf } from "../../s3-protocol/target.ts";
-import { sourceOf } from "../webhooks/event-sources.ts";
+import { sourceOf } from "../notifications/event-sources.ts";
 import { type Call, partNumber, type S3Response } from "./call.ts";
 import { checkConditions, fitsIfRange } from "./conditions.ts";
 import { decrypted, requireKeyOf } from "./customer-keys.ts";

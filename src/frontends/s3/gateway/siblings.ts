@@ -4,7 +4,7 @@
  */
 
 import type { Traffic } from "../bucket-traffic.ts";
-import type { EventSource } from "../webhooks/event-sources.ts";
+import type { EventSource } from "../notifications/event-sources.ts";
 import type { ListenerNews } from "./listeners.ts";
 
 /** A TLS certificate and its private key, in PEM. */

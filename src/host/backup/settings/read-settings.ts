@@ -14,7 +14,7 @@ import { isAuthor, Policies, type StoredPolicy } from "../../../frontends/iam/po
 import { subjectWithId } from "../../../frontends/iam/provider-roles.ts";
 import { readSnapshot } from "../../../frontends/iam/users/account.ts";
 import { exportFile } from "../../../frontends/iam/users/export-file.ts";
-import { storedWebhookFormat } from "../../../frontends/s3/webhooks/formats.ts";
+import { storedWebhookFormat } from "../../../frontends/s3/notifications/formats.ts";
 import { removedKeys } from "../../provisioning/compare.ts";
 import { completeNames } from "./complete-names.ts";
 import { recordToSave } from "./saved-record.ts";

@@ -10,7 +10,7 @@ import type { AccessKey } from "../../../../src/frontends/iam/keys/open-keys.ts"
 import { S3Keys } from "../../../../src/frontends/iam/keys/s3-keys.ts";
 import type { ProviderConfig } from "../../../../src/frontends/iam/oidc/config.ts";
 import { UserAdministration } from "../../../../src/frontends/iam/users/administration.ts";
-import type { WebhookOptions } from "../../../../src/frontends/s3/webhooks/webhook.ts";
+import type { WebhookOptions } from "../../../../src/frontends/s3/notifications/webhook.ts";
 import { Backup } from "../../../../src/host/backup/format/backup.ts";
 import { type RestoreOptions, restoreStore } from "../../../../src/host/backup/restore/restore.ts";
 import type { Source } from "../../../../src/host/backup/restore/selection.ts";
