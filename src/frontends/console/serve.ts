@@ -136,7 +136,7 @@ export async function serveSharedPage({
   };
   const logging = authority.requestLog && { log: authority.requestLog, runtime, responseTo };
   const answerAndLog = (request: Request, address: string): Promise<Response> =>
-    logging === undefined
+    !logging?.log.isUsed
       ? answer(request, address)
       : runLogged(logging, request, signIn.arrivalOf(request, address).address, (record) => answer(request, address, record));
   const certificate = tls && readCertificate(tls);

@@ -61,10 +61,15 @@ export async function respond(
   );
   if (answer.status < 400) onAccepted();
   onChecked();
-  meter.answered(record, clock.monotonicMs() - startMs);
+  const firstByteMs = clock.monotonicMs() - startMs;
+  meter.answered(record, firstByteMs);
   const end = (): void => {
     meter.ended(record, startMs);
-    gateway.requestLog?.write(record, startMs);
+    const log = gateway.requestLog;
+    log?.write(record, startMs);
+    if (!log?.hasListeners) return;
+    const sent = { responseHeaders: { ...lengthOf(answer, method), ...answer.headers }, responseBody: answer.body, firstByteMs };
+    log.announce(record, startMs, { target: url, httpVersion: request.httpVersion, rawHeaders, ...sent });
   };
   const headers = withUsualSpelling({ ...lengthOf(answer, method), ...sendable(answer.headers) });
   if (answer.statusText !== undefined) response.statusMessage = answer.statusText;

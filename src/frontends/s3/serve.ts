@@ -230,7 +230,7 @@ interface AssembledGateway extends Resources {
   readonly sources: EventSources | undefined;
   readonly formats: WebhookFormats;
   readonly readNotifier: ReadNotifier;
-  readonly requestLog: RequestLog | undefined;
+  readonly requestLog: RequestLog;
 }
 
 async function assembleGateway(options: S3Options, resources: Resources): Promise<AssembledGateway> {
@@ -263,7 +263,7 @@ async function assembleGateway(options: S3Options, resources: Resources): Promis
   const adminFor: GatewayParts["adminFor"] = (callers, owners, runtime) =>
     new AdminApi({ callers, owners, runtime, siblings, webhooks: names });
   const audit = isSecure ? client.auditSender(Number.parseInt(runtime.random.hex(4), 16)) : undefined;
-  const requestLog = (access ?? audit) && new RequestLog(runtime, { access, audit });
+  const requestLog = new RequestLog(runtime, { access, audit });
   const gateway = new Gateway({ requestLog, adminFor, ...common, ...web, keys, configuredRegion, webhooks: names, siblings });
   return { ...resources, gateway, keys, newestKey: newest, sources, formats, readNotifier, requestLog };
 }
@@ -370,7 +370,7 @@ class S3Listener {
     );
     await withTimeout(runtime.timers, DRAIN_MS, Promise.all([closed, ...this.#notifiers.map((notifier) => notifier.stop())]));
     this.#server.closeAllConnections();
-    await requestLog?.flush();
+    await requestLog.flush();
     await closeResources(this.#parts);
   }
 
@@ -400,7 +400,7 @@ class S3Listener {
   #hear(news: News): void {
     const { requestLog, sources, gateway } = this.#parts;
     if (news.kind === "certificate") this.#useCertificate(news.certificate);
-    else if (news.kind === "accessLog") requestLog?.append(news.lines);
+    else if (news.kind === "accessLog") requestLog.append(news.lines);
     else if (news.kind === "source") sources?.add(news.operation, news.source);
     else if (news.kind === "traffic") this.#meter.buckets.merge(news.buckets, this.#options.runtime.clock.monotonicMs());
     else gateway.hear(news);

@@ -239,8 +239,7 @@ export class Gateway {
     let release: (() => void) | undefined;
     const recorded = (sent: Answer): Answer => {
       if (record === undefined) return sent;
-      if (this.requestLog !== undefined)
-        record.client = this.arrivalOf(request ?? parseRequest(method, "/", rawHeaders), peer).address;
+      if (this.requestLog?.isUsed) record.client = this.arrivalOf(request ?? parseRequest(method, "/", rawHeaders), peer).address;
       recordExchange(record, request, sent);
       return sent;
     };

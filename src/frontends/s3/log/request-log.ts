@@ -1,12 +1,16 @@
-/** Writes the record of each request to the access log, and those of changes and refusals to the audit log. */
+/**
+ * Writes the record of each request to the access log, and those of changes and refusals to the audit log. Listeners, such as
+ * traces, get the details of each request.
+ */
 
 import { LineLimit } from "../../../core/base/line-limit.ts";
 import { metric } from "../../../core/base/metrics/exposition.ts";
 import { isoTime } from "../../../core/base/units.ts";
 import { userNameIn } from "../../../core/cluster/user-authors.ts";
-import type { Runtime } from "../../../core/ports.ts";
+import type { Cancel, Runtime } from "../../../core/ports.ts";
 import type { AuditedRequest, AuditedRequests } from "../../../core/wire/generated/messages.ts";
 import { BatchQueue } from "./batch-queue.ts";
+import { detailsOfRequest, type Exchange, type RequestDetails } from "./request-details.ts";
 import { type RequestRecord, type Subject, truncateText } from "./request-record.ts";
 
 /** How many failed requests of unauthenticated clients a process logs in a second. The others are only counted. */
@@ -31,17 +35,43 @@ export interface LogDestinations {
   readonly audit?: ((batch: AuditedRequests) => Promise<void>) | undefined;
 }
 
+/** Is called when a request has ended. It must neither throw nor take long. */
+export type RequestListener = (details: RequestDetails) => void;
+
 export class RequestLog {
   readonly #runtime: Runtime;
   readonly #access: BatchQueue<string> | undefined;
   readonly #audit: BatchQueue<AuditedRequest> | undefined;
   readonly #strangers = new LineLimit(STRANGERS_PER_SEC_MAX, 1_000);
+  readonly #listeners = new Set<RequestListener>();
 
   constructor(runtime: Runtime, { access, audit }: LogDestinations) {
     this.#runtime = runtime;
     const gap = (dropped: number): string => (dropped === 0 ? "" : `${JSON.stringify({ time: this.#now(), dropped })}\n`);
     this.#access = access && new BatchQueue(runtime, "access log", (lines, dropped) => access(lines.join("") + gap(dropped)));
     this.#audit = audit && new BatchQueue(runtime, "audit log", (requests, dropped) => audit({ requests, dropped }));
+  }
+
+  /** Passes each request of this process that ends from now on to `listener`, until the result is called. */
+  listen(listener: RequestListener): Cancel {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  get hasListeners(): boolean {
+    return this.#listeners.size > 0;
+  }
+
+  /** If this is false, nobody needs the record of a request. */
+  get isUsed(): boolean {
+    return this.#access !== undefined || this.#audit !== undefined || this.hasListeners;
+  }
+
+  /** Tells the listeners of a request that has ended. Callers check `hasListeners` first, so that an unused log costs nothing. */
+  announce(record: RequestRecord, startMs: number, exchange: Exchange): void {
+    const { clock } = this.#runtime;
+    const details = detailsOfRequest(record, exchange, clock.wallMs(), clock.monotonicMs() - startMs);
+    for (const listener of this.#listeners) listener(details);
   }
 
   /** Logs a request that has ended. `startMs`: when it began, by the monotonic clock. Never throws, and never waits. */

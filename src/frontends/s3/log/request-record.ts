@@ -113,7 +113,12 @@ export function outcomeOf(thrown: unknown, api: RequestRecord["api"]): Outcome {
     thrown instanceof Error && thrown.cause instanceof S3Error ? thrown.cause : thrown,
   );
   const error = api === "console" ? (codeOf(thrown) ?? code) : code;
-  return DENIALS.includes(code) ? { error, reason: message, statement } : { error };
+  return DENIALS.includes(code) ? { error, reason: withoutPolicyValues(message), statement } : { error };
+}
+
+/** The refusal of a form upload quotes a condition of its policy, whose value may be a session token or a customer's key. */
+export function withoutPolicyValues(message: string): string {
+  return message.replace(/^(Invalid according to Policy: .*?(?:token|customer-key|signature)[\w-]*"?).*/is, "$1 …");
 }
 
 /** The names of an object's tags. Their values are the user's data, which must not outlive the object in a log. */
