@@ -1,0 +1,8 @@
+import type { BrokerKind } from "./broker.ts";
+import { MQTT } from "./mqtt.ts";
+import { NATS } from "./nats.ts";
+import { POSTGRESQL } from "./postgresql.ts";
+import { REDIS } from "./redis.ts";
+
+/** The long test test/e2e/events/brokers.test.ts and the benchmark's section `events` run each of these. */
+export const BROKER_KINDS: readonly BrokerKind[] = [NATS, MQTT, REDIS, POSTGRESQL];
