@@ -26,6 +26,14 @@ export function meansAllBuckets(
   return path === ROOT || (!isExact && ONLY_WILDCARDS.test(path) && (recursive || !TOP_NAMES.test(path)));
 }
 
+/**
+ * Whether a pattern spells no part of any name, like `/[a-z]*`. That may be a choice among buckets, so it stands for all of them
+ * only if `sweptByPaths` finds that it spares none.
+ */
+export function spellsNoName({ path, isExact }: { readonly path: Path; readonly isExact: boolean }): boolean {
+  return !isExact && /^([/*?]|\[[^\]]+\])+$/.test(path) && path.includes("*");
+}
+
 /** Call this before a command deletes in the top directory. @throws QdfsError BAD_USAGE: that was not confirmed */
 export function requireConsent(
   { yes, dryRun }: { readonly yes: boolean; readonly dryRun: boolean },

@@ -125,6 +125,15 @@ test("sync --delete warns of the buckets that it deletes, and its undo brings th
   expect(await files()).toEqual(FILES);
 });
 
+test("a pattern of character classes needs --yes if it spares no bucket, and only then", async () => {
+  const { exit, stderr } = await cluster.run(["rm", "-rf", "/[.a-z]*"]);
+  expect([exit, stderr]).toEqual([2, expect.stringContaining("add --yes")]);
+  expect(await files()).toEqual(FILES);
+  await client.put("/spare/a", Buffer.from("x"));
+  await cluster.ok(["rm", "-r", "/[s-z]*"]);
+  expect(await files()).toEqual(FILES);
+});
+
 test("import --delete into the top directory needs --yes", async () => {
   const { exit, stderr } = await cluster.run(["import", "--delete", `http://${NOBODY}/photos`, "/"]);
   expect([exit, stderr]).toEqual([2, expect.stringContaining("add --yes")]);

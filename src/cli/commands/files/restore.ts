@@ -16,7 +16,7 @@ import { atFlag, checkMoment } from "../../flags/at-flag.ts";
 import { topDirectoryFlag } from "../../flags/options.ts";
 import { openMoment } from "../../locations/open-moment.ts";
 import { type Candidate, candidatesOf, expandPatterns, typedItems } from "../../locations/patterns.ts";
-import { meansAllBuckets, requireConsent, sweptByPaths } from "../../locations/top-directory.ts";
+import { meansAllBuckets, requireConsent, spellsNoName, sweptByPaths } from "../../locations/top-directory.ts";
 import { onVersion, type TypedFile } from "../../locations/typed-files.ts";
 import { BatchReport, forEachItem, manyAtOnce } from "../../output/batch-report.ts";
 import type { Output } from "../../output/output.ts";
@@ -115,6 +115,7 @@ export class RestoreCommand extends WriteCommand {
         const found = await expandPatterns(client, output, wanted, (directory) => moment.names(directory, { orNow: true }));
         const swept = this.deletes ? await sweptByPaths(client, wanted, found, true) : undefined;
         if (swept !== undefined) {
+          if (wanted.some(spellsNoName)) requireConsent(this);
           const { warnOfEmptying } = await import("../../locations/deletion-warnings.ts");
           await warnOfEmptying(client, output, this, `${swept}, unless it existed at that time`);
         }
