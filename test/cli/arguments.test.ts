@@ -2,8 +2,8 @@ import { describe, expect, test } from "bun:test";
 import { Cli } from "clipanion";
 import { DataNodeCommand } from "../../src/cli/commands/servers/datanode.ts";
 import { SuperNodeCommand } from "../../src/cli/commands/servers/supernode.ts";
+import { targetsOf } from "../../src/cli/flags/target-flags.ts";
 import { parseVersionCondition } from "../../src/cli/flags/version-condition.ts";
-import { webhooksOf } from "../../src/cli/flags/webhook-flag.ts";
 import { arrange, asFlags, flagsFor } from "../../src/cli/parsing/arguments.ts";
 
 const VALUES = new Set(["--after", "--limit", "--s3-port"]);
@@ -68,11 +68,13 @@ describe("--if-version", () => {
 });
 
 describe("--webhook", () => {
+  const webhooksOf = (webhook) => targetsOf({ webhook }, { QDFS_WEBHOOK_TOKEN_B_2: "two words" });
+
   test("takes a name and a URL", () => {
     const url = "https://example.com/changed?a=b";
-    expect(webhooksOf([`index=${url}`, "b_2=http://10.0.0.8"])).toEqual([
-      { name: "index", url, token: undefined },
-      { name: "b_2", url: "http://10.0.0.8", token: undefined },
+    expect(webhooksOf([`index=${url}`, "b_2=http://10.0.0.8"])).toMatchObject([
+      { name: "index", settings: { url, authorization: undefined } },
+      { name: "b_2", settings: { url: "http://10.0.0.8/", authorization: "Bearer two words" } },
     ]);
     for (const bad of ["", url, "a.b=http://a", "a=ftp://a", "a=/changed"]) expect(() => webhooksOf([bad])).toThrow("NAME=URL");
     expect(() => webhooksOf(["a=http://a", "A=http://b"])).toThrow("name of its own"); // they would share a token

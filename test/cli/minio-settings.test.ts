@@ -13,7 +13,7 @@ test.each([
   "MINIO_KMS_KES_ENDPOINT",
   "MINIO_IDENTITY_LDAP_USERNAME_FORMAT",
   "MINIO_IDENTITY_OPENID_MISTYPED",
-  "MINIO_NOTIFY_KAFKA_ENABLE",
+  "MINIO_NOTIFY_NSQ_ENABLE",
   "MINIO_DISTRIBUTED_MODE_ENABLED",
   "MINIO_CONFIG",
 ])("%s is refused unless it is off, and its value is not shown", (name) => {

@@ -6,7 +6,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { realRuntime } from "../../src/adapters/runtime/runtime.ts";
 import { openDataDir } from "../../src/adapters/storage/data-dir.ts";
-import { distinctWebhooks } from "../../src/cli/flags/webhook-flag.ts";
+import { distinctTargets } from "../../src/cli/flags/target-flags.ts";
 import { encryptionOfDirectory, encryptionOfDisks, minioKmsOf } from "../../src/cli/serve/minio-encryption.ts";
 import { minioSettingsOf } from "../../src/cli/serve/minio-settings.ts";
 import { parseXml } from "../../src/frontends/s3-protocol/parse-xml.ts";
@@ -41,8 +41,8 @@ function usedDirectory(keyFile?: string): string {
 }
 
 test("only enabled webhooks are defined, and the variables without an effect are named", () => {
-  const { webhooks, notices } = withWebhooks({ ENABLE: '"on"', ENDPOINT, AUTH_TOKEN: "Basic abc", ENDPOINT_B: ENDPOINT });
-  expect(webhooks).toEqual([{ name: "_", url: ENDPOINT, scheme: "Basic", token: "abc" }]);
+  const { targets, notices } = withWebhooks({ ENABLE: '"on"', ENDPOINT, AUTH_TOKEN: "Basic abc", ENDPOINT_B: ENDPOINT });
+  expect(targets).toMatchObject([{ name: "_", settings: { url: ENDPOINT, authorization: "Basic abc" } }]);
   expect(notices[0]).toEndWith("no effect on qdfs: MINIO_NOTIFY_WEBHOOK_ENDPOINT_B");
 });
 
@@ -52,11 +52,11 @@ test.each(["ENDPOINT", "AUTH_TOKEN", "CLIENT_CERT"])("a webhook with a bad %s is
 });
 
 test("the name of a webhook can have hyphens, unless it would share its progress with another one", () => {
-  const { webhooks } = withWebhooks({ "ENABLE_my-app": "on", "ENDPOINT_my-app": ENDPOINT });
-  expect(distinctWebhooks(webhooks)).toMatchObject([{ name: "my-app" }]);
-  expect(() => distinctWebhooks([...webhooks, { name: "my_app", url: ENDPOINT }])).toThrow("must differ");
+  const { targets } = withWebhooks({ "ENABLE_my-app": "on", "ENDPOINT_my-app": ENDPOINT });
+  expect(distinctTargets(targets)).toMatchObject([{ name: "my-app" }]);
+  expect(() => distinctTargets([...targets, { name: "my_app", kind: "webhook" }])).toThrow("must differ");
   for (const name of ["__provisioned", "__restores"])
-    expect(() => distinctWebhooks([{ name, url: ENDPOINT }])).toThrow("reserved");
+    expect(() => distinctTargets([{ name, kind: "webhook" }])).toThrow("reserved");
 });
 
 test("a move reports the targets, events and encryption that it cannot keep", () => {
@@ -65,7 +65,9 @@ test("a move reports the targets, events and encryption that it cannot keep", ()
   const reported: string[] = [];
   const refuse = (setting: string) => reported.push(setting);
   const rules = parseXml(`<Rules>${["A:webhook", "B:webhook", "A:kafka"].map(rule).join("")}</Rules>`);
-  expect(keptRules(rules, { webhooks: [{ name: "A" }] }, refuse)).toMatchObject([{ events: ["s3:ObjectAccessed:*"] }]);
+  expect(keptRules(rules, { targets: [{ name: "A", kind: "webhook" }] }, refuse)).toMatchObject([
+    { events: ["s3:ObjectAccessed:*"] },
+  ]);
   const aes = "<ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256</SSEAlgorithm></ApplyServerSideEncryptionByDefault>";
   expect(keptEncryption(parseXml(`<Rules><Rule>${aes}</Rule></Rules>`), { canEncrypt: false }, refuse)).toBeUndefined();
   expect(reported).toEqual(["Replication", "B:webhook", "A:kafka", "encryption"].map((text) => expect.stringContaining(text)));

@@ -12,9 +12,9 @@ const OTHERS: ReadonlySet<string> = new Set(
   JOIN_TOKEN METRICS_TOKEN METRICS_TOKEN_FILE MOUNT_LOG OWNER_ONLY OWN_CLUSTER PARENT PARENT_ANCHOR PARENT_SECRET PROVISION_TEXT
   S3_ACCESS_KEY S3_SECRET_KEY SERVER_DIR SYSTEMD_UNIT WEBHOOK_TIMEOUT IMAGE`.split(/\s+/),
 );
-/** The tokens of webhooks, and what builds and tests pass on to their servers. */
+/** The secrets of webhooks and queues, and what builds and tests pass on to their servers. */
 const FAMILIES =
-  /^(WEBHOOK_TOKEN_.*|BIN|COMMIT|LONG|PLANT|QUICK_BUILD|RELEASE|SEARCH|SOURCE|(\w+_)?SEEDS?|(FUZZ|SHOW|SOAK|BENCH)_\w+)$/;
+  /^(WEBHOOK_TOKEN_.*|QUEUE_SECRET_.*|BIN|COMMIT|LONG|PLANT|QUICK_BUILD|RELEASE|SEARCH|SOURCE|(\w+_)?SEEDS?|(FUZZ|SHOW|SOAK|BENCH)_\w+)$/;
 /** Kubernetes sets these, and `…_PORT=tcp://…`, for each Service whose name begins with qdfs. */
 const SERVICE_LINK = /(^|_)(SERVICE_(HOST|PORT)|PORT_\d+_(TCP|UDP|SCTP))/;
 

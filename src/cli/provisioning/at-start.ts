@@ -24,7 +24,7 @@ export interface Start {
   readonly env: Environment;
   /** The name of this machine in the list, or "" for a single server. */
   readonly server: string;
-  readonly webhooks: readonly string[];
+  readonly targets: readonly string[];
   /** The buckets that flags have created. */
   readonly buckets: readonly WantedBucket[];
   readonly hasMirror: boolean;
@@ -32,10 +32,10 @@ export interface Start {
 }
 
 /** @throws QdfsError BAD_USAGE, LOCAL_FILE */
-export function declarationOf({ file, env, webhooks, buckets, hasMirror }: Omit<Start, "server" | "output">): Declaration {
+export function declarationOf({ file, env, targets, buckets, hasMirror }: Omit<Start, "server" | "output">): Declaration {
   if (file !== undefined && env.QDFS_PROVISION_TEXT?.trim())
     throw new QdfsError("BAD_USAGE", "--provision or QDFS_PROVISION cannot be combined with QDFS_PROVISION_TEXT");
-  return parseDeclaration(readSource(file, env), { env, webhooks: new Set(webhooks), buckets, hasMirror });
+  return parseDeclaration(readSource(file, env), { env, targets: new Set(targets), buckets, hasMirror });
 }
 
 /** `address` is the cluster's address, or its administrator's token. @throws QdfsError if the store is new */

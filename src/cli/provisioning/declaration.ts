@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { typedFolder } from "../../core/base/typed-path.ts";
-import { webhookIn } from "../../core/bucket-settings/notification-rules.ts";
+import { targetIn } from "../../core/bucket-settings/notification-rules.ts";
 import { brokenNameRule, isBucketName } from "../../frontends/buckets/bucket-name.ts";
 import { parseKeep, parseQuota } from "../../frontends/buckets/bucket-options.ts";
 import { isViewName, VIEW_NAME_RULE } from "../../frontends/buckets/view-name.ts";
@@ -46,8 +46,8 @@ import { textAt } from "./spelling.ts";
 
 export interface Surroundings {
   readonly env: Environment;
-  /** The names of the server's webhooks. A command does not know them, and accepts any name. */
-  readonly webhooks?: ReadonlySet<string> | undefined;
+  /** The IDs of the server's webhooks and queues. A command does not know them, and accepts any. */
+  readonly targets?: ReadonlySet<string> | undefined;
   /** The server's --bucket flags. */
   readonly buckets?: readonly WantedBucket[] | undefined;
   readonly hasMirror?: boolean | undefined;
@@ -173,7 +173,7 @@ class Fields {
   }
 }
 
-function bucketIn(fields: Fields, name: string, { webhooks, buckets }: Surroundings): Partial<Values<"buckets">> {
+function bucketIn(fields: Fields, name: string, { targets, buckets }: Surroundings): Partial<Values<"buckets">> {
   const { place } = fields;
   if (!isBucketName(name)) throw place.mistake(brokenNameRule(name));
   if (isViewName(name)) throw place.mistake(VIEW_NAME_RULE);
@@ -194,7 +194,7 @@ function bucketIn(fields: Fields, name: string, { webhooks, buckets }: Surroundi
     cors: fields.get("cors", rules(CORS, corsRulesIn)),
     notifications: fields.get(
       "notifications",
-      rules(NOTIFICATION, (node) => notificationRules(node, webhooks)),
+      rules(NOTIFICATION, (node) => notificationRules(node, targets)),
     ),
     policy: policy && policyValue({ ...policy, statements }),
   };
@@ -212,8 +212,8 @@ function bucketIn(fields: Fields, name: string, { webhooks, buckets }: Surroundi
   return { ...values, public: access ?? (policy === undefined || ofFlag ? undefined : "custom") };
 }
 
-function notificationRules({ children }: XmlNode, webhooks: Surroundings["webhooks"]): readonly NewRule[] {
-  return notificationsIn(children, webhooks ?? new Set(children.flatMap((rule) => webhookIn(rule.textOf("Queue") ?? "") ?? [])));
+function notificationRules({ children }: XmlNode, targets: Surroundings["targets"]): readonly NewRule[] {
+  return notificationsIn(children, targets ?? new Set(children.flatMap((rule) => targetIn(rule.textOf("Queue") ?? "") ?? [])));
 }
 
 function holderIn(fields: Fields): Partial<HolderValues> {

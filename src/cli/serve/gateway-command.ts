@@ -10,7 +10,7 @@ import { secretOfVariable } from "../../host/local/small-file.ts";
 import { accessLogOf, accessLogOptions } from "../flags/access-log-flags.ts";
 import { gatewaysOption } from "../flags/gateways-flag.ts";
 import { memoryOption } from "../flags/memory-flag.ts";
-import { webhookOption, webhooksOf } from "../flags/webhook-flag.ts";
+import { queueOption, targetsOf, webhookOption } from "../flags/target-flags.ts";
 import type { Output } from "../output/output.ts";
 import { asFlags } from "../parsing/arguments.ts";
 import type { GroupOptions } from "./gateway-group.ts";
@@ -61,6 +61,7 @@ export abstract class GatewayCommand extends ServiceCommand {
   readonly accessLog = accessLogOptions.accessLog();
   readonly accessLogSize = accessLogOptions.accessLogSize();
   readonly webhook = webhookOption();
+  readonly queue = queueOption();
   readonly gateways = gatewaysOption();
   readonly memory = memoryOption();
 }
@@ -78,7 +79,7 @@ export type GatewaySettings = Pick<
   | "corsOrigins"
   | "guessesFormTypes"
   | "trustedProxies"
-  | "webhooks"
+  | "targets"
   | "providers"
   | "ldap"
   | "metricsAccess"
@@ -95,6 +96,7 @@ export function gatewaySettingsOf({
   corsOrigin = [],
   trustedProxy = [],
   webhook,
+  queue,
   oidc,
   ldap,
   publicMetrics,
@@ -113,7 +115,7 @@ export function gatewaySettingsOf({
     corsOrigins: corsOrigin.flatMap((text) => text.split(",")).map(parseOrigin),
     guessesFormTypes: serverDefaults,
     trustedProxies: trustedProxy.flatMap((text) => text.split(",")).map(parseProxies),
-    webhooks: webhooksOf(webhook),
+    targets: targetsOf({ webhook, queue }),
     providers: oidc === undefined ? [] : providersInFile(oidc),
     ldap: ldap === undefined ? undefined : ldapInFile(ldap),
     accessLog: accessLogOf({ accessLog, accessLogSize }),

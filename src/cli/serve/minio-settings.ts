@@ -5,12 +5,12 @@ import { join } from "node:path";
 import { messageOf, QdfsError } from "../../core/base/errors.ts";
 import { stripQuotes } from "../../core/base/text.ts";
 import { isVolumeEntry } from "../../core/base/volume-entries.ts";
-import { arnOf } from "../../core/bucket-settings/notification-rules.ts";
+import { arnOf, targetId } from "../../core/bucket-settings/notification-rules.ts";
 import { isWildcard } from "../../core/cluster/map/hosts.ts";
 import { isBucketName } from "../../frontends/buckets/bucket-name.ts";
 import type { LdapConfig } from "../../frontends/iam/ldap/config.ts";
 import type { ProviderConfig } from "../../frontends/iam/oidc/config.ts";
-import type { WebhookOptions } from "../../frontends/s3/notifications/webhook.ts";
+import { kindOf, type TargetOptions } from "../../frontends/s3/notifications/target.ts";
 import { isMissing } from "../../host/local/local-failure.ts";
 import { type Environment, secretOfVariable } from "../../host/local/small-file.ts";
 import { asDataDirFailure, isMachineDirectory, isServerDirectory } from "../../host/supervisor/up-directory.ts";
@@ -21,7 +21,7 @@ import { minioLdapOf } from "./minio-ldap.ts";
 import { minioProvidersOf } from "./minio-openid.ts";
 import { parseMinioOptions } from "./minio-options.ts";
 import { parseParity, STORAGE_CLASS_VARIABLE } from "./minio-storage-class.ts";
-import { minioWebhooksOf } from "./minio-webhooks.ts";
+import { minioTargetsOf } from "./minio-targets.ts";
 import { isOff, MINIO_KEY_VARIABLES, requireRootAccess, withoutImageDefaults } from "./s3-access.ts";
 
 /** MinIO variables that prevent a start, because ignoring them would leave data unprotected, or programs waiting. */
@@ -37,7 +37,6 @@ const REFUSED: readonly (readonly [RegExp, string])[] = [
     /^MINIO_IDENTITY_(?!STS_)|^MINIO_POLICY_/,
     "qdfs has its own users, OpenID Connect and LDAP, but no other identity providers or plugins (see docs/guides/users.md)",
   ],
-  [/^MINIO_NOTIFY_(?!WEBHOOK_)/, "qdfs notifies only webhooks (see docs/guides/buckets.md#notifications)"],
   [/^MINIO_WORM$/, "qdfs protects objects from changes with object lock, for each bucket (see docs/guides/buckets.md)"],
   [/^MINIO_AUDIT_/, "qdfs keeps an audit log of its own, in a secure cluster (see docs/operations/monitoring.md#the-audit-log)"],
   [/^MINIO_(DISTRIBUTED|ETCD)_/, "give the URLs of all directories in MINIO_VOLUMES instead (see docs/start/cluster.md)"],
@@ -79,7 +78,7 @@ export interface MinioSettings {
   readonly publicMetrics: boolean;
   readonly corsOrigin: string;
   readonly buckets: readonly string[];
-  readonly webhooks: readonly WebhookOptions[];
+  readonly targets: readonly TargetOptions[];
   readonly providers: readonly ProviderConfig[];
   readonly ldap: LdapConfig | undefined;
   readonly kms: MinioKms | undefined;
@@ -100,6 +99,8 @@ export function minioSettingsOf(all: Environment): MinioSettings {
   read(...KMS_VARIABLES, "MINIO_CONFIG_ENV_FILE", "MINIO_SCHEME", "MINIO_SCHEME_FILE");
   const openId = minioProvidersOf(env, read);
   const ldap = minioLdapOf(env, read);
+  const notify = minioTargetsOf(env, read);
+  if (notify.problems.length > 0) throw new QdfsError("BAD_USAGE", notify.problems.join("; "));
   for (const name of unread) {
     const why = isOff(env[name]) ? undefined : REFUSED.find(([names]) => names.test(name))?.[1];
     if (why !== undefined) throw new QdfsError("BAD_USAGE", `${name} cannot be honoured: ${why}. Unset it to start without`);
@@ -140,7 +141,7 @@ export function minioSettingsOf(all: Environment): MinioSettings {
     publicMetrics: read("MINIO_PROMETHEUS_AUTH_TYPE")?.toLowerCase() === "public",
     corsOrigin: read("MINIO_API_CORS_ALLOW_ORIGIN") ?? "*",
     buckets: buckets.map(asBucketFlag),
-    webhooks: minioWebhooksOf(env, read),
+    targets: notify.targets,
     providers: openId.providers,
     ldap,
     kms: minioKmsOf(env),
@@ -150,7 +151,9 @@ export function minioSettingsOf(all: Environment): MinioSettings {
     ...malformed,
     ...openId.notices,
     ...(unread.size > 0 ? [`these variables have no effect on qdfs: ${[...unread].sort().join(", ")}`] : []),
-    ...settings.webhooks.map(({ name }) => `buckets can notify the webhook ${arnOf(name)}`),
+    ...settings.targets.map(
+      (target) => `buckets can notify ${kindOf(target).describe(target.settings)} as ${arnOf(targetId(target))}`,
+    ),
     ...buckets
       .filter((bucket) => bucket.endsWith(":public"))
       .map(

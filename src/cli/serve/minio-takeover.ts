@@ -88,8 +88,8 @@ export class MinioTakeover {
 
   #partsOf({ front, runtime, signal }: StartedCluster, client: Client, { progress, onObstacle }: MoveReport): VolumeParts {
     const { kmsKey, leaveOut: leavesOut, compat } = this.#flags;
-    const { webhooks, providers, ldap } = front?.s3 ?? {};
-    const services = { kmsKey, webhooks, providers, ldap, canEncrypt: canEncrypt(client.map) };
+    const { targets, providers, ldap } = front?.s3 ?? {};
+    const services = { kmsKey, targets, providers, ldap, canEncrypt: canEncrypt(client.map) };
     const minio = { rootUser: minioKey()?.accessKey, hasRandomEtags: compat === false };
     return { ...services, ...minio, runtime, pace: new Pace(signal), progress, onObstacle, output: this.#output, leavesOut };
   }

@@ -2,14 +2,15 @@
 
 import { QdfsError } from "../../core/base/errors.ts";
 import { parseCount } from "../../core/base/units.ts";
+import { targetId } from "../../core/bucket-settings/notification-rules.ts";
 import type { LdapConfig } from "../../frontends/iam/ldap/config.ts";
 import type { ProviderConfig } from "../../frontends/iam/oidc/config.ts";
-import type { WebhookOptions } from "../../frontends/s3/notifications/webhook.ts";
+import type { TargetOptions } from "../../frontends/s3/notifications/target.ts";
 import { parseBucket } from "../flags/bucket-flag.ts";
 import { HOST_DEFAULT, S3_PORT_OFFSET } from "../flags/defaults.ts";
 import { gatewayCountOf } from "../flags/gateways-flag.ts";
 import { PORT_MAX, validateHost } from "../flags/options.ts";
-import { distinctWebhooks } from "../flags/webhook-flag.ts";
+import { distinctTargets } from "../flags/target-flags.ts";
 import { type GatewayFlags, gatewaySettingsOf } from "./gateway-command.ts";
 import { oneDirectoryOf } from "./ldap-settings.ts";
 import { distinctProviders } from "./oidc-file.ts";
@@ -35,8 +36,8 @@ export interface FrontFlags extends GatewayFlags, RuntimeFlags {
   readonly consoleUrl?: UpS3Options["consoleUrl"];
   /** The buckets of MINIO_DEFAULT_BUCKETS, written as for --bucket. */
   readonly minioBuckets?: readonly string[];
-  /** The webhooks from MinIO's variables. A --webhook of the same name takes precedence. */
-  readonly minioWebhooks?: readonly WebhookOptions[];
+  /** The webhooks and queues from MinIO's variables. A flag with the same name and kind takes precedence. */
+  readonly minioTargets?: readonly TargetOptions[];
   readonly minioProviders?: readonly ProviderConfig[];
   readonly minioLdap?: LdapConfig | undefined;
   readonly kms?: UpS3Options["kms"];
@@ -67,8 +68,8 @@ export function frontOf(flags: FrontFlags & Partial<Pick<MirrorFlags, "mirror">>
   if (host !== undefined) validateHost(host);
   if (host === undefined && consolePort !== undefined) throw new QdfsError("BAD_USAGE", "--console-port needs --host");
   const settings = gatewaySettingsOf(flags);
-  const named = [...(flags.minioWebhooks ?? []), ...(settings.webhooks ?? [])];
-  const webhooks = distinctWebhooks(named);
+  const named = [...(flags.minioTargets ?? []), ...(settings.targets ?? [])];
+  const targets = distinctTargets(named);
   const gateways = gatewayCountOf(flags.gateways, host !== undefined, flags.memory);
   const ofMinio = (flags.minioBuckets ?? []).map((text) => ({ ...parseBucket(text), isFromMinio: true }));
   const buckets = [...ofMinio, ...flags.bucket.map((text) => parseBucket(text))];
@@ -92,7 +93,7 @@ export function frontOf(flags: FrontFlags & Partial<Pick<MirrorFlags, "mirror">>
       ...settings,
       consoleUrl: flags.consoleUrl,
       publicUrl: flags.publicEndpoint,
-      webhooks,
+      targets,
       providers,
       ldap,
       kms: flags.kms,
@@ -102,7 +103,7 @@ export function frontOf(flags: FrontFlags & Partial<Pick<MirrorFlags, "mirror">>
       key: givenKey(flags) ?? minioKey(),
     },
     provision: hasFile
-      ? { file: flags.provision, env, webhooks: webhooks.map(({ name }) => name), buckets, hasMirror: flags.mirror !== undefined }
+      ? { file: flags.provision, env, targets: targets.map(targetId), buckets, hasMirror: flags.mirror !== undefined }
       : undefined,
     s3Port: { number: s3Port, isRequired: flags.s3Port !== undefined || host !== undefined || buckets.length > 0 },
     gateways,

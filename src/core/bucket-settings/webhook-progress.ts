@@ -1,5 +1,5 @@
 /**
- * The stored progress of a webhook. Gateways write it (s3/notifications), and DataNodes read it before they purge (P60). Pure.
+ * The stored progress of a webhook or a queue. Gateways write it (s3/notifications), and DataNodes read it before they purge (P60). Pure.
  */
 import * as v from "valibot";
 import { withoutBookmarks } from "../cluster/map/position.ts";
@@ -8,20 +8,23 @@ import { withoutBookmarks } from "../cluster/map/position.ts";
 const Mark = v.object({ writtenAtMs: v.number(), version: v.number(), deletedBy: v.optional(v.string()) });
 export type Mark = v.InferOutput<typeof Mark>;
 
-/** `status`: the webhook's last HTTP status. `first` and `last`: the oldest and the newest change that it has not accepted. */
-const RefusedObject = v.object({ key: v.string(), status: v.number(), first: Mark, last: Mark });
+/**
+ * `status`: a webhook's last HTTP status, or 0 for a queue, which gives a `reason`. `first` and `last`: the oldest and the newest
+ * change that the target has not accepted.
+ */
+const RefusedObject = v.object({ key: v.string(), status: v.number(), reason: v.optional(v.string()), first: Mark, last: Mark });
 export type RefusedObject = v.InferOutput<typeof RefusedObject>;
 
-/** How far a webhook has been notified of the changes in a bucket. */
+/** How far a target has been notified of the changes in a bucket. */
 const Progress = v.object({
   /** The start position from the bucket's rules. If the rules get another one, notifications restart from there. */
   since: v.string(),
-  /** The webhook has accepted every change before this position. A gateway that does not know `refused` resumes here. */
+  /** The target has accepted every change before this position. A gateway that does not know `refused` resumes here. */
   position: v.string(),
   /** The time of the oldest change that is being sent, for `qdfs doctor`. */
   waitingSinceMs: v.optional(v.number()),
   /**
-   * The webhook has also accepted the changes before this later position, except for `count` objects. `objects` may list fewer.
+   * The target has also accepted the changes before this later position, except for `count` objects. `objects` may list fewer.
    */
   refused: v.optional(v.object({ position: v.string(), count: v.number(), objects: v.array(RefusedObject) })),
 });

@@ -3,7 +3,7 @@
 import type { Client } from "../../client/client.ts";
 import { isExpected } from "../../core/base/errors.ts";
 import { webhookName } from "../../core/base/register-name.ts";
-import { isAboutKey, webhookIn } from "../../core/bucket-settings/notification-rules.ts";
+import { isAboutKey, targetIn } from "../../core/bucket-settings/notification-rules.ts";
 import type { NotificationRule } from "../../core/bucket-settings/settings.ts";
 import { continuedProgress, resumePoint } from "../../core/bucket-settings/webhook-progress.ts";
 import type { WebhookDelay } from "../../core/doctor/observations.ts";
@@ -18,7 +18,7 @@ const ABANDONED_MS = 60_000;
 export async function webhookDelays(client: Client, lister: BucketLister): Promise<readonly WebhookDelay[] | undefined> {
   try {
     const rules = (await lister.list()).flatMap(({ name, notifications }) => notifications.map((rule) => ({ ...rule, name })));
-    const ofWebhooks = [...Map.groupBy(rules, ({ arn }) => webhookIn(arn) ?? "")].map(async ([webhook, own]) => {
+    const ofWebhooks = [...Map.groupBy(rules, ({ arn }) => targetIn(arn) ?? "")].map(async ([webhook, own]) => {
       const nowMs = await client.freshTimeMs();
       const [lease, head] = await Promise.all([readLease(client, webhook), client.head(webhookName(webhook))]);
       const isServed = Boolean(lease?.gateway) && nowMs - (head?.writtenAtMs ?? 0) < ABANDONED_MS;

@@ -2,7 +2,7 @@
 
 import type { Client } from "../../client/client.ts";
 import { isExpected } from "../../core/base/errors.ts";
-import { webhookIn } from "../../core/bucket-settings/notification-rules.ts";
+import { targetIn } from "../../core/bucket-settings/notification-rules.ts";
 import type { RefusedObject } from "../../core/bucket-settings/webhook-progress.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { type BucketLister, Buckets } from "../buckets/buckets.ts";
@@ -25,7 +25,7 @@ export async function webhookRefusals(
   try {
     const buckets = await lister.list();
     const rules = buckets.flatMap(({ name, notifications }) => notifications.map(({ arn }) => ({ arn, bucket: name })));
-    const ofWebhooks = [...Map.groupBy(rules, ({ arn }) => webhookIn(arn) ?? "")].map(async ([webhook, own]) => {
+    const ofWebhooks = [...Map.groupBy(rules, ({ arn }) => targetIn(arn) ?? "")].map(async ([webhook, own]) => {
       const { places = {} } = (await readLease(client, webhook)) ?? {};
       const withRules = new Set(own.map(({ bucket }) => bucket));
       // The register can still have a bucket whose rules were removed while no gateway ran.

@@ -62,5 +62,5 @@ export function requireXmlText(value: unknown): void {
 export function hintFor(element: string): string {
   if (element.endsWith("Transition")) return " There is only one kind of storage.";
   const isTarget = /^(?:Topic|CloudFunction|EventBridge)Configuration$/.test(element);
-  return isTarget ? " Use a QueueConfiguration with the ARN of a webhook: arn:minio:sqs::NAME:webhook" : "";
+  return isTarget ? " Use a QueueConfiguration with the ARN of a webhook or a queue, as in arn:minio:sqs::NAME:webhook" : "";
 }

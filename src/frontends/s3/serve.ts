@@ -30,6 +30,7 @@ import { parseAddressRange } from "../../core/base/address-range.ts";
 import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { assert, isOperatingFailure, QdfsError, systemCode } from "../../core/base/errors.ts";
 import { formatAddress } from "../../core/base/units.ts";
+import { targetId } from "../../core/bucket-settings/notification-rules.ts";
 import { hostOf, isWildcard } from "../../core/cluster/map/hosts.ts";
 import { DRAIN_MS, S3_SOLE_REPLICA_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
@@ -58,11 +59,11 @@ import { RequestLog, requestLogMetrics } from "./log/request-log.ts";
 import { ownMachineMetrics } from "./machine-metrics.ts";
 import { MirrorMetrics } from "./mirror/metrics.ts";
 import { type EventSource, EventSources } from "./notifications/event-sources.ts";
-import { WebhookFormats } from "./notifications/formats.ts";
+import { TargetFormats } from "./notifications/formats.ts";
 import { webhookMetrics } from "./notifications/metrics.ts";
 import { Notifier } from "./notifications/notifier.ts";
 import { ReadNotifier } from "./notifications/read-notifier.ts";
-import { Webhook, type WebhookOptions } from "./notifications/webhook.ts";
+import { Target, type TargetOptions } from "./notifications/target.ts";
 import { PortReporter } from "./port-reporter.ts";
 import { ProvisionMetrics } from "./provision-metrics.ts";
 import { requestMemory } from "./request-memory.ts";
@@ -111,8 +112,8 @@ export interface S3Options {
   readonly consoleAt?: Pick<GatewayPort, "host" | "port"> | undefined;
   /** The public URL of that console, to which browsers are redirected. The default is its port. False turns the redirect off. */
   readonly consoleUrl?: string | false | undefined;
-  /** The webhooks that buckets may notify. All gateways of a cluster need the same ones. */
-  readonly webhooks?: readonly WebhookOptions[];
+  /** The webhooks and queues that buckets may notify. All gateways of a cluster need the same ones. */
+  readonly targets?: readonly TargetOptions[];
   /** Without this, requests for SSE-KMS are refused. */
   readonly kms?: GatewayParts["kms"];
   /** The OpenID Connect providers. All gateways of a cluster need the same ones. */
@@ -228,24 +229,24 @@ interface AssembledGateway extends Resources {
   readonly keys: AccessKeys;
   readonly newestKey: AccessKey;
   readonly sources: EventSources | undefined;
-  readonly formats: WebhookFormats;
+  readonly formats: TargetFormats;
   readonly readNotifier: ReadNotifier;
   readonly requestLog: RequestLog;
 }
 
 async function assembleGateway(options: S3Options, resources: Resources): Promise<AssembledGateway> {
-  const { addresses, region, configuredRegion, domain, key, tls, webhooks = [], siblings, runtime } = options;
+  const { addresses, region, configuredRegion, domain, key, tls, targets = [], siblings, runtime } = options;
   const { client, writeAccessLog: access } = resources;
   const isSecure = tokenIn(addresses) !== undefined; // not what the map says: an open cluster can still have accounts
   if (isSecure && key !== undefined) throw foreignKey();
   const { keys, newest } = isSecure
     ? { keys: await keysOfAccounts(client, runtime, options.pendingKey), newest: { accessKey: "", secretKey: "" } }
     : await openKeys(client, runtime, key);
-  const names = new Set(webhooks.map(({ name }) => name));
+  const names = new Set(targets.map(targetId));
   const forward = (operation: string, source: EventSource): void => void siblings?.tell({ kind: "source", operation, source });
-  const sources = webhooks.length === 0 ? undefined : new EventSources(isFirstOnPort(options) ? undefined : forward);
-  const formats = new WebhookFormats(client, webhooks, options);
-  const readNotifier = new ReadNotifier(webhooks, runtime, formats);
+  const sources = targets.length === 0 ? undefined : new EventSources(isFirstOnPort(options) ? undefined : forward);
+  const formats = new TargetFormats(client, targets, options);
+  const readNotifier = new ReadNotifier(targets, runtime, formats);
   const common = {
     client,
     runtime,
@@ -261,10 +262,10 @@ async function assembleGateway(options: S3Options, resources: Resources): Promis
   const { corsOrigins, guessesFormTypes } = options;
   const web = { domain, corsOrigins, guessesFormTypes, isTrustedProxy, isSecure: tls !== undefined };
   const adminFor: GatewayParts["adminFor"] = (callers, owners, runtime) =>
-    new AdminApi({ callers, owners, runtime, siblings, webhooks: names });
+    new AdminApi({ callers, owners, runtime, siblings, targets: names });
   const audit = isSecure ? client.auditSender(Number.parseInt(runtime.random.hex(4), 16)) : undefined;
   const requestLog = new RequestLog(runtime, { access, audit });
-  const gateway = new Gateway({ requestLog, adminFor, ...common, ...web, keys, configuredRegion, webhooks: names, siblings });
+  const gateway = new Gateway({ requestLog, adminFor, ...common, ...web, keys, configuredRegion, targets: names, siblings });
   return { ...resources, gateway, keys, newestKey: newest, sources, formats, readNotifier, requestLog };
 }
 
@@ -370,6 +371,7 @@ class S3Listener {
     );
     await withTimeout(runtime.timers, DRAIN_MS, Promise.all([closed, ...this.#notifiers.map((notifier) => notifier.stop())]));
     this.#server.closeAllConnections();
+    readNotifier.close();
     await requestLog.flush();
     await closeResources(this.#parts);
   }
@@ -407,10 +409,10 @@ class S3Listener {
   }
 
   #startNotifiers(): void {
-    const { webhooks = [], runtime } = this.#options;
+    const { targets = [], runtime } = this.#options;
     const { client, sources, formats } = this.#parts;
     const common = { client, runtime, formats, sources, buckets: new Buckets(client, runtime) };
-    this.#notifiers = webhooks.map((webhook) => new Notifier({ ...common, webhook: new Webhook(webhook, runtime) }));
+    this.#notifiers = targets.map((target) => new Notifier({ ...common, target: new Target(target, runtime) }));
   }
 
   /** Passes the certificate on to the other gateways of the port, now and after each renewal. */

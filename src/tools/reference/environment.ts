@@ -33,15 +33,17 @@ const GROUPS: Readonly<Record<string, Variables>> = {
       "the bearer token with which Prometheus reads the metrics of the cluster from a gateway, or a file with it",
     "QDFS_WEBHOOK_TOKEN_NAME QDFS_WEBHOOK_TOKEN_NAME_FILE":
       "the token that a gateway sends to the webhook `NAME`, or a file with it",
+    "QDFS_QUEUE_SECRET_NAME QDFS_QUEUE_SECRET_NAME_FILE":
+      "the password or token for the [queue](notifications.md#queues) `NAME`, or a file with it",
     QDFS_WEBHOOK_TIMEOUT:
-      "how long a gateway waits for the answer of a [webhook](../guides/buckets.md#delivery-and-retries) (default: 1m)",
+      "how long a gateway waits for the answer of a [webhook or a queue](../guides/buckets.md#delivery-and-retries) (default: 1m)",
   },
   "MinIO's variables, for `qdfs server`": {
     "MINIO_ROOT_USER MINIO_ROOT_PASSWORD MINIO_ACCESS_KEY MINIO_SECRET_KEY": "the root key. `qdfs up` reads them, too",
     "MINIO_ROOT_USER_FILE MINIO_ROOT_PASSWORD_FILE MINIO_ACCESS_KEY_FILE MINIO_SECRET_KEY_FILE": "files that hold the root key",
     "MINIO_KMS_SECRET_KEY MINIO_KMS_SECRET_KEY_FILE": "[encrypts a new cluster](migration.md#the-encryption-key)",
     MINIO_KMS_AUTO_ENCRYPTION: "`on` makes `aws:kms` the default, and needs an encrypted cluster",
-    "MINIO_NOTIFY_WEBHOOK_ENABLE MINIO_NOTIFY_WEBHOOK_ENDPOINT": "define a [webhook](migration.md#webhooks)",
+    "MINIO_NOTIFY_KIND_ENABLE MINIO_NOTIFY_KIND_SETTING": "define a [webhook or a queue](notifications.md#minios-variables)",
     MINIO_IDENTITY_OPENID_CONFIG_URL:
       "defines an [OpenID Connect provider](../internals/access-behaviour.md#minios-variables-for-single-sign-on)",
     MINIO_IDENTITY_LDAP_SERVER_ADDR:

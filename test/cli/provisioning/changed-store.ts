@@ -83,7 +83,7 @@ export class ChangedStore {
       const [output, buckets] = [{ notice: say, warning: say }, [{ name: "flag", publicRead }]];
       // The gateway of a secure store starts as the single server, and declares no buckets.
       await provision(this.store.target, { buckets, source: { name: "machine" }, log: output });
-      const start = { file: this.#write("server", text), env, server: "", webhooks: [], buckets, hasMirror: false, output };
+      const start = { file: this.#write("server", text), env, server: "", targets: [], buckets, hasMirror: false, output };
       await provisionAtStart(runtime, this.store.address, start);
     });
     this.isEditPending = said.some((line) => /starts without|^refused/.test(line));

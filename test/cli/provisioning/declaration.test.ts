@@ -130,7 +130,7 @@ test("files from Windows work, and the path of a secret is relative to the file"
 
 test("a server refuses a notification for a webhook that it does not have", () => {
   const source = readSource(undefined, { QDFS_PROVISION_TEXT: EVERYTHING });
-  expect(() => parseDeclaration(source, { env: SECRETS, webhooks: new Set(["other"]) })).toThrow(
+  expect(() => parseDeclaration(source, { env: SECRETS, targets: new Set(["other"]) })).toThrow(
     /^QDFS_PROVISION_TEXT:20: buckets.photos.notifications: .*--webhook/,
   );
 });
@@ -142,6 +142,6 @@ test("a text in place of a file's name is refused without being quoted, and a na
 });
 
 test("a server refuses to choose between a file and a text", () => {
-  const start = { file: join(import.meta.dir, "everything.toml"), webhooks: [], buckets: [], hasMirror: false };
+  const start = { file: join(import.meta.dir, "everything.toml"), targets: [], buckets: [], hasMirror: false };
   expect(() => declarationOf({ ...start, env: { QDFS_PROVISION_TEXT: "{}" } })).toThrow("cannot be combined");
 });

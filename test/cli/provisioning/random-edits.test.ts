@@ -40,7 +40,7 @@ async function run(store: Store, way: (typeof WAYS)[number], path: string, { tex
       file: path,
       env,
       server: "",
-      webhooks: [],
+      targets: [],
       buckets: [],
       hasMirror: false,
       output,

@@ -48,7 +48,7 @@ export async function startProvisioned(options: Parameters<typeof startStore>[0]
       const start = {
         file: undefined,
         server,
-        webhooks: [],
+        targets: [],
         buckets: [],
         hasMirror: false,
         ...flags,

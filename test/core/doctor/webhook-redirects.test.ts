@@ -10,5 +10,5 @@ test.each([
   const refusals = [{ webhook: "a", bucket: "photos", count: 1, objects: [{ key: "cat.jpg", status }] }];
   const said = JSON.stringify(webhookFindings({ ...observationsOf(), refusals }));
   expect(said.includes("Set the webhook's URL to the target of its redirect")).toBe(isRedirect);
-  expect(said.includes("Let the web server accept them")).toBe(!isRedirect);
+  expect(said.includes("Let the receiver accept them")).toBe(!isRedirect);
 });

@@ -277,7 +277,7 @@ describe.concurrent.if(LONG && BROWSER !== undefined)("in a browser", () => {
   test("each revocation of a user says that the provisioning file still declares it", async () => {
     const env = { THE_SECRET: secretOf("declared"), QDFS_PROVISION_TEXT: 'users.declared.secret-key-env = "THE_SECRET"' };
     const output = { notice: () => {}, warning: () => {} };
-    const start = { file: undefined, env, server: "", webhooks: [], buckets: [], hasMirror: false, output };
+    const start = { file: undefined, env, server: "", targets: [], buckets: [], hasMirror: false, output };
     await provisionAtStart(served.runtime, served.address, start);
     await using one = await visit("users/user/declared", PHONE);
     const { page, press, confirm, told, expectUsable } = one;

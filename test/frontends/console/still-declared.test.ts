@@ -13,7 +13,7 @@ test("a revocation gets a warning only if the file declares the key, and only ma
   };
   const env = { THE_SECRET: secretOf("owner"), QDFS_PROVISION_TEXT: JSON.stringify(file) };
   const output = { notice: () => {}, warning: () => {} };
-  const start = { file: undefined, env, server: "", webhooks: [], buckets: [], hasMirror: false, output };
+  const start = { file: undefined, env, server: "", targets: [], buckets: [], hasMirror: false, output };
   await provisionAtStart(served.runtime, served.address, start);
   await served.changeUsers(userWith("manual"));
   const [root, owner] = await Promise.all([served.signIn(ROOT_KEY.accessKey), served.signIn("owner")]);

@@ -8,11 +8,12 @@ import { defaultSettings } from "../../../src/core/bucket-settings/settings.ts";
 import { Buckets } from "../../../src/frontends/buckets/buckets.ts";
 import { AccessKeys } from "../../../src/frontends/iam/access-keys.ts";
 import { Gateway } from "../../../src/frontends/s3/gateway/gateway.ts";
-import { WebhookFormats } from "../../../src/frontends/s3/notifications/formats.ts";
+import { TargetFormats } from "../../../src/frontends/s3/notifications/formats.ts";
 import { Notifier } from "../../../src/frontends/s3/notifications/notifier.ts";
-import { Webhook } from "../../../src/frontends/s3/notifications/webhook.ts";
+import { Target } from "../../../src/frontends/s3/notifications/target.ts";
 import { S3Error } from "../../../src/frontends/s3-protocol/s3-error.ts";
 import { MemoryCluster } from "../../datanode/memory-cluster.ts";
+import { webhookAt } from "./receiver.ts";
 
 let cluster: MemoryCluster;
 let client: Client;
@@ -26,7 +27,7 @@ beforeEach(async () => {
 function failingGateway(): (error: Error) => Promise<void> {
   const { runtime } = cluster;
   const keys = new AccessKeys(async () => new Map(), new Map(), runtime.clock);
-  const gateway = new Gateway({ client, runtime, keys, region: "", webhooks: new Set() });
+  const gateway = new Gateway({ client, runtime, keys, region: "", targets: new Set() });
   return async (error) => {
     spyOn(keys, "refresh").mockRejectedValueOnce(error);
     await gateway.answer({
@@ -47,7 +48,7 @@ test("what a client does wrong is not in the log", async () => {
 test("the first 501 of each kind is logged without secrets, and a flood of kinds pauses the log for an hour", async () => {
   const { runtime } = cluster;
   const keys = new AccessKeys(async () => new Map(), new Map(), runtime.clock);
-  const gateway = new Gateway({ client, runtime, keys, region: "", webhooks: new Set() });
+  const gateway = new Gateway({ client, runtime, keys, region: "", targets: new Set() });
   const put = async (header) => {
     const rawHeaders = ["host", "a", "user-agent", "sdk/1.2", header, "SECRET"];
     const request = { method: "PUT", target: "/photos/a?token=SECRET", address: "127.0.0.1", rawHeaders };
@@ -67,7 +68,7 @@ test("the first 501 of each kind is logged without secrets, and a flood of kinds
 test.each(["%3D", "%253D"])("a signed URL whose equals signs have become %s is logged without its values", async (equals) => {
   const { runtime } = cluster;
   const keys = new AccessKeys(async () => new Map(), new Map(), runtime.clock);
-  const gateway = new Gateway({ client, runtime, keys, region: "", webhooks: new Set() });
+  const gateway = new Gateway({ client, runtime, keys, region: "", targets: new Set() });
   const target = `/photos/a?AWSAccessKeyId${equals}KEY%26Signature${equals}SECRET`;
   const request = { method: "PUT", target, address: "127.0.0.1", rawHeaders: ["host", "a"] };
   await cluster.until(gateway.answer({ ...request, body: (async function* () {})() }));
@@ -95,9 +96,9 @@ test("if too many buckets want to notify a webhook, there is one line, and not o
   const rule = { id: "all", arn: arnOf("index"), events: [], prefix: "", suffix: "", since: "" };
   spyOn(buckets, "settings").mockResolvedValue({ ...defaultSettings(0), notifications: [rule] });
   spyOn(client, "watch").mockReturnValue((async function* () {})());
-  const webhook = new Webhook({ name: "index", url: "http://127.0.0.1:1" }, runtime);
-  new Notifier({ client, buckets, runtime, formats: new WebhookFormats(client, [], { region: "" }), webhook });
-  const lines = () => runtime.lines.filter((line) => line.includes("a webhook can be notified of at most 400 buckets"));
+  const target = new Target(webhookAt("index", "http://127.0.0.1:1"), runtime);
+  new Notifier({ client, buckets, runtime, formats: new TargetFormats(client, [], { region: "" }), target });
+  const lines = () => runtime.lines.filter((line) => line.includes("a target can be notified of at most 400 buckets"));
   runtime.advanceUntil(() => lines().length > 0, 120_000);
   runtime.advance(10_000);
   expect(lines()).toHaveLength(1);

@@ -10,7 +10,7 @@ import { webhookDelays } from "../../../src/frontends/doctor/webhook-delays.ts";
 import { webhookRefusals } from "../../../src/frontends/doctor/webhook-refusals.ts";
 import { LONG } from "../../support/long.ts";
 import { until } from "../../support/patience.ts";
-import { Receiver } from "./receiver.ts";
+import { Receiver, webhookAt } from "./receiver.ts";
 import { ServedS3 } from "./served.ts";
 
 const ARN = "arn:minio:sqs::index:webhook";
@@ -43,11 +43,8 @@ let s3: ServedS3;
 beforeAll(async () => {
   receiver = new Receiver();
   other = new Receiver();
-  const webhooks = [
-    { name: "index", url: receiver.url, token: "a secret" },
-    { name: "other-one", url: other.url },
-  ];
-  s3 = await ServedS3.start({ webhooks });
+  const targets = [webhookAt("index", receiver.url, "a secret"), webhookAt("other-one", other.url)];
+  s3 = await ServedS3.start({ targets });
   await Promise.all(Object.entries(BUCKETS).map(makeBucket));
 });
 
@@ -318,7 +315,7 @@ describe("the configuration of a bucket", () => {
 
 test.if(LONG)("works in a secure cluster, where the gateway writes nothing else in its own name", async () => {
   await using secure = await ServedS3.start({}, (admin) =>
-    serveUpS3(realRuntime("warn"), admin, 0, { webhooks: [{ name: "index", url: receiver.url }] }),
+    serveUpS3(realRuntime("warn"), admin, 0, { targets: [webhookAt("index", receiver.url)] }),
   );
   await secure.send("PUT", "/photos");
   expect((await secure.send("PUT", "/photos?notification", configuration({}))).status).toBe(200);

@@ -1,5 +1,7 @@
 /** A web server that wants to be notified of changes. */
 
+import type { TargetOptions } from "../../../src/frontends/s3/notifications/target.ts";
+
 interface Told {
   readonly EventName: string;
   readonly Key: string;
@@ -74,4 +76,8 @@ export class Receiver implements Disposable {
   [Symbol.dispose](): void {
     void this.#server.stop(true);
   }
+}
+
+export function webhookAt(name: string, url: string, token?: string): TargetOptions {
+  return { name, kind: "webhook", settings: { url, authorization: token && `Bearer ${token}` } };
 }

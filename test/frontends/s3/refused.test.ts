@@ -15,7 +15,7 @@ function portsOf(kept, answer = (_version) => undefined) {
     send: async (_key, version) => {
       const status = answer(version);
       if (status === undefined) told.push(version.writtenAtMs);
-      return status;
+      return status && { status };
     },
     missed: () => told.push("missed"),
   };
@@ -23,7 +23,7 @@ function portsOf(kept, answer = (_version) => undefined) {
 
 function refusedFrom(first, last) {
   const refused = new RefusedObjects();
-  refused.add("key", first, 400);
+  refused.add("key", first, { status: 400 });
   refused.holdsBack("key", last);
   return refused;
 }
@@ -75,6 +75,6 @@ test("a change that the watch reports during a retry is sent, too", async () => 
 
 test("the number of objects that are set aside has a bound", () => {
   const refused = new RefusedObjects();
-  const added = Array.from({ length: REFUSED_MAX + 1 }, (_, index) => refused.add(`key-${index}`, at(1), 400));
+  const added = Array.from({ length: REFUSED_MAX + 1 }, (_, index) => refused.add(`key-${index}`, at(1), { status: 400 }));
   expect([added.indexOf(false), refused.size]).toEqual([REFUSED_MAX, REFUSED_MAX]);
 });

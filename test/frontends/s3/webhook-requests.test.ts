@@ -2,9 +2,9 @@
 import { expect, test } from "bun:test";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
-import { webhookTimeoutMs } from "../../../src/cli/flags/webhook-flag.ts";
-import { minioWebhooksOf } from "../../../src/cli/serve/minio-webhooks.ts";
-import { Webhook } from "../../../src/frontends/s3/notifications/webhook.ts";
+import { webhookTimeoutMs } from "../../../src/cli/flags/target-flags.ts";
+import { minioTargetsOf } from "../../../src/cli/serve/minio-targets.ts";
+import { Target } from "../../../src/frontends/s3/notifications/target.ts";
 import { until } from "../../support/patience.ts";
 
 /** Without `answer`, the requests wait in `held`. */
@@ -25,8 +25,18 @@ async function receiver(answer?: (request: IncomingMessage, response: ServerResp
 
 function webhookAt(url: string, timeoutMs?: number) {
   const runtime = new FakeRuntime();
-  const webhook = new Webhook({ name: "index", url, token: "t", timeoutMs }, runtime);
-  return { runtime, notify: () => webhook.notify("event").catch(({ message }) => message) };
+  const webhook = new Target(
+    { name: "index", kind: "webhook", settings: { url, authorization: "Bearer t" }, timeoutMs },
+    runtime,
+  );
+  return {
+    runtime,
+    notify: () =>
+      webhook.notify({ body: "event" }).then(
+        (refusal) => refusal?.status,
+        ({ message }) => message,
+      ),
+  };
 }
 
 test.each([307, 308])("a %d within the origin is followed with the body and the token", async (status) => {
@@ -114,5 +124,5 @@ test("QDFS_WEBHOOK_TIMEOUT is a duration, and also applies to MinIO's webhooks",
   expect(["", "90", " 10m "].map(parse)).toEqual([undefined, 90_000, 600_000]);
   for (const bad of ["0", "soon", "30d"]) expect(() => parse(bad)).toThrow("QDFS_WEBHOOK_TIMEOUT");
   const env = { MINIO_NOTIFY_WEBHOOK_ENABLE: "on", MINIO_NOTIFY_WEBHOOK_ENDPOINT: "http://a", QDFS_WEBHOOK_TIMEOUT: "2m" };
-  expect(minioWebhooksOf(env)).toMatchObject([{ timeoutMs: 120_000 }]);
+  expect(minioTargetsOf(env).targets).toMatchObject([{ timeoutMs: 120_000 }]);
 });

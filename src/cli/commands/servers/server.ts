@@ -31,7 +31,7 @@ import {
 } from "../../serve/minio-settings.ts";
 import { formatUnmetParity } from "../../serve/minio-storage-class.ts";
 import type { MinioTakeover } from "../../serve/minio-takeover.ts";
-import { withFormat } from "../../serve/minio-webhooks.ts";
+import { withFormat } from "../../serve/minio-targets.ts";
 import { requirePreparedFlags } from "../../serve/prepared-flags.ts";
 import { givenKey, minioKey } from "../../serve/s3-access.ts";
 import { choosePort } from "../../serve/server-port.ts";
@@ -187,7 +187,7 @@ export class MinioServerCommand extends UpCommand {
       minioBuckets: minio.buckets,
       publicEndpoint: minio.publicEndpoint,
       consoleUrl: minio.consoleUrl,
-      minioWebhooks: withFormat(minio.webhooks, this.webhookFormat),
+      minioTargets: withFormat(minio.targets, this.webhookFormat),
       minioProviders: minio.providers,
       minioLdap: minio.ldap,
       kms: minio.kms && { keyName: minio.kms.keyName, isAutomatic: minio.kms.isRequired },

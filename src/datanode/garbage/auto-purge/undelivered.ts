@@ -1,5 +1,5 @@
 /**
- * Finds the changes that webhooks have not accepted yet (P60). It reads the catalogue's log from each webhook's stored position,
+ * Finds the changes that webhooks and queues have not accepted yet (P60). It reads the catalogue's log from each target's stored position,
  * as a gateway would that took over now. No clock is involved.
  */
 import * as v from "valibot";
@@ -8,7 +8,7 @@ import type { Path } from "../../../core/base/ids.ts";
 import { parseJson } from "../../../core/base/json.ts";
 import { ROOT } from "../../../core/base/path.ts";
 import { isAtOrBelow, webhookName } from "../../../core/base/register-name.ts";
-import { isAboutKey, webhookIn } from "../../../core/bucket-settings/notification-rules.ts";
+import { isAboutKey, targetIn } from "../../../core/bucket-settings/notification-rules.ts";
 import type { NotificationRule } from "../../../core/bucket-settings/settings.ts";
 import { continuedProgress, resumePoint, StoredLease } from "../../../core/bucket-settings/webhook-progress.ts";
 import { parsePosition } from "../../../core/cluster/map/position.ts";
@@ -20,20 +20,20 @@ import { bucketOf } from "../../coordinator/bucket-settings.ts";
 import type { SuperNodes } from "../../membership/supernodes.ts";
 import type { ChunkCollectorParts } from "../chunks/chunk-collector.ts";
 
-/** If a webhook is more pages of the log behind than this, all changes of its bucket count as undelivered. */
+/** If a target is more pages of the log behind than this, all changes of its bucket count as undelivered. */
 const PAGES_MAX = 100;
 
 export interface UndeliveredChangesParts extends ChunkCollectorParts {
   readonly supernodes: SuperNodes;
 }
 
-/** For each file, the lowest version that a webhook has not accepted. */
+/** For each file, the lowest version that a target has not accepted. */
 type Backlog = Map<Path, number>;
 
 /** Reads each backlog once. So its answers hold only for versions that were chosen before it was created. */
 export class UndeliveredChanges {
   readonly #parts: UndeliveredChangesParts;
-  /** By webhook and bucket. */
+  /** By target and bucket. */
   readonly #backlogs = new Map<string, Promise<Backlog>>();
 
   constructor(parts: UndeliveredChangesParts) {
@@ -41,7 +41,7 @@ export class UndeliveredChanges {
   }
 
   /**
-   * Whether a webhook still has to be notified of this version of the file, or of an earlier one.
+   * Whether a target still has to be notified of this version of the file, or of an earlier one.
    * @throws QdfsError if that cannot be found out now
    */
   async has(path: Path, version: number): Promise<boolean> {
@@ -60,9 +60,9 @@ export class UndeliveredChanges {
 
   async #backlog(bucket: Path, { arn, since }: NotificationRule): Promise<Backlog> {
     const { coordinator, supernodes, maps } = this.#parts;
-    const webhook = webhookIn(arn);
-    if (webhook === undefined) throw new QdfsError("BAD_USAGE", `${arn} is not a webhook`);
-    const register = webhookName(webhook);
+    const target = targetIn(arn);
+    if (target === undefined) throw new QdfsError("BAD_USAGE", `${arn} is not a notification target`);
+    const register = webhookName(target);
     const head = await coordinator.settledHead(register, "settle");
     const bytes = isLive(head) ? await coordinator.inlineBytes(register, head.current) : undefined;
     const lease = bytes && parseJson(new TextDecoder().decode(bytes));
@@ -97,5 +97,5 @@ async function changesAfter(supernode: SuperNodeApi, bucket: Path, position: str
     for (const { path, first } of page.files) if (isAtOrBelow(path, bucket) && !backlog.has(path)) backlog.set(path, first);
     after = page.position;
   }
-  throw new QdfsError("OVERLOADED", `a webhook of ${bucket} is far behind`);
+  throw new QdfsError("OVERLOADED", `a target of ${bucket} is far behind`);
 }

@@ -43,8 +43,8 @@ export const SEALED_CALLS_MAX = { manager: 64, user: 16 } as const;
 
 interface Parts {
   readonly callers: Callers;
-  /** The names of the webhooks that buckets may notify. */
-  readonly webhooks: ReadonlySet<string>;
+  /** The IDs of the webhooks and queues that buckets may notify. */
+  readonly targets: ReadonlySet<string>;
   readonly owners: Owners;
   readonly runtime: Runtime;
   readonly siblings?: Siblings | undefined;
@@ -190,7 +190,7 @@ export class AdminApi implements AdminEndpoint {
       person: caller.kind === "user" ? caller.person : undefined,
       ldap: callers.ldap,
       nowMs: context.nowMs,
-      webhooks: this.#parts.webhooks,
+      targets: this.#parts.targets,
       random: runtime.random,
       users: async () => (await callers.users()).users,
       change,

@@ -23,8 +23,8 @@ export interface AdminCall {
   readonly isManager: boolean;
   readonly nowMs: number;
   readonly random: Random;
-  /** The names of the webhooks that buckets may notify. */
-  readonly webhooks: ReadonlySet<string>;
+  /** The IDs of the webhooks and queues that buckets may notify. */
+  readonly targets: ReadonlySet<string>;
   users(): Promise<Users>;
   /** Stores a change if the caller still has its rights. Returns once all gateways apply it. */
   change(change: Change): Promise<{ readonly before: Users; readonly after: Users }>;

@@ -58,7 +58,7 @@ async function info(call: AdminCall): Promise<object> {
   const { files = 0, sizeBytes = 0, incomplete } = "error" in usage ? { incomplete: usage.error } : usage;
   return {
     mode: status.state === "unavailable" ? "offline" : "online",
-    sqsARN: call.webhooks.size === 0 ? undefined : [...call.webhooks].map(arnOf),
+    sqsARN: call.targets.size === 0 ? undefined : [...call.targets].map(arnOf),
     deploymentID: status.clusterId,
     buckets: bucketCount,
     objects: { count: files, error: incomplete || undefined },

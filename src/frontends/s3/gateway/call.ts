@@ -61,8 +61,8 @@ export interface Call extends ClusterAccess {
   readonly region: string;
   /** The region that the operator has set, if any. */
   readonly configuredRegion?: string | undefined;
-  /** The names of the webhooks that buckets may notify. */
-  readonly webhooks: ReadonlySet<string>;
+  /** The IDs of the webhooks and queues that buckets may notify. */
+  readonly targets: ReadonlySet<string>;
   readonly kms?: KmsOptions | undefined;
   /** The headers to store with a new version that is written with SSE-KMS. */
   readonly kmsLabel?: KmsLabel | undefined;

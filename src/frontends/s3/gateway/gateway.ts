@@ -65,8 +65,8 @@ export interface GatewayParts {
   readonly region: string;
   /** The region that the operator has set, if any. */
   readonly configuredRegion?: string | undefined;
-  /** The names of the webhooks that buckets may notify. */
-  readonly webhooks: ReadonlySet<string>;
+  /** The IDs of the webhooks and queues that buckets may notify. */
+  readonly targets: ReadonlySet<string>;
   readonly providers?: readonly ProviderConfig[] | undefined;
   readonly ldap?: LdapConfig | undefined;
   /** Takes the place of the directory that `ldap` names. */
@@ -317,7 +317,7 @@ export class Gateway {
     peer: Omit<Origin, "isSecure">,
     { memory, record, onAccepted, zeroCopy }: Pick<IncomingRequest, "memory" | "record" | "onAccepted" | "zeroCopy">,
   ): Promise<S3Response> {
-    const { runtime, region, configuredRegion, webhooks, isSecure = false } = this.#parts;
+    const { runtime, region, configuredRegion, targets, isSecure = false } = this.#parts;
     const { callers } = this;
     const owners = this.#owners;
     if (request.method === "OPTIONS")
@@ -336,7 +336,7 @@ export class Gateway {
       nowMs,
       region,
       configuredRegion,
-      webhooks,
+      targets,
       kms: this.#parts.kms,
       readNotifier: this.#parts.readNotifier,
       sources: this.#parts.sources,

@@ -4,9 +4,10 @@ import { uriEncoded } from "../../../core/base/uri.ts";
 import { idOf } from "../../buckets/versions.ts";
 import { etagOf, OWNER } from "../../s3-protocol/attributes.ts";
 import { metadataOf, type ObjectChange } from "./notification.ts";
+import type { EventRecord } from "./senders/sender.ts";
 
 /** One element of `Records`. */
-export function awsRecordOf(change: ObjectChange, eventName: string, rule: string, region: string): object {
+export function awsRecordOf(change: ObjectChange, eventName: string, rule: string, region: string): EventRecord {
   const { bucket, key, watched, stored, versioned, read } = change;
   const { deleted, sizeBytes, writtenAtMs, by } = watched;
   return {

@@ -1,5 +1,5 @@
 /**
- * Notifies one webhook of what happens in one bucket, until it is ended. The cluster has the list of changes, so nothing is kept
+ * Notifies one target of what happens in one bucket, until it is ended. The cluster has the list of changes, so nothing is kept
  * here: if the receiver is away for a day, the gateway waits, and then resumes at the same position. Each change is sent at least
  * once, and the changes of one object are sent in order. An object whose notification is refused is set aside (refused.ts).
  */
@@ -20,18 +20,19 @@ import type { Runtime } from "../../../core/ports.ts";
 import type { Buckets } from "../../buckets/buckets.ts";
 import { storedVersions } from "../../buckets/versions.ts";
 import type { EventSources } from "./event-sources.ts";
-import type { WebhookFormats } from "./formats.ts";
+import type { TargetFormats } from "./formats.ts";
 import { InOrder } from "./in-order.ts";
 import { eventNameOf, isFetchedFromMinio, storedVersionOf } from "./notification.ts";
 import { RefusedObjects, type RetryPorts } from "./refused.ts";
-import type { Webhook } from "./webhook.ts";
+import type { Refusal } from "./senders/sender.ts";
+import type { Target } from "./target.ts";
 
 export interface NotifierParts {
   readonly client: Client;
   readonly buckets: Buckets;
   readonly runtime: Runtime;
-  readonly formats: WebhookFormats;
-  readonly webhook: Webhook;
+  readonly formats: TargetFormats;
+  readonly target: Target;
   readonly sources?: EventSources | undefined;
 }
 
@@ -65,7 +66,7 @@ export class BucketNotifier {
     this.#parts = parts;
     this.#bucket = bucket;
     const resumed = resumePoint({ position, refused });
-    this.#events = new InOrder(resumed.position, this.#ended.signal);
+    this.#events = new InOrder(resumed.position, this.#ended.signal, parts.target.inFlightMax);
     this.#refused = new RefusedObjects(resumed.objects);
     this.#beforeRefused = position;
     void this.#run();
@@ -84,7 +85,7 @@ export class BucketNotifier {
     return this.#refused.size;
   }
 
-  /** The time of the oldest change that the webhook has not accepted yet. */
+  /** The time of the oldest change that the target has not accepted yet. */
   get oldestMs(): number | undefined {
     const times = [this.#events.oldestMs, this.#refused.oldestMs].filter((ms) => ms !== undefined);
     return times.length === 0 ? undefined : Math.min(...times);
@@ -121,24 +122,26 @@ export class BucketNotifier {
   }
 
   #noteGap(why: string): void {
-    this.#parts.webhook.gaps += 1;
-    this.#warn(this.#gaps, "a webhook may have missed changes", { why });
+    this.#parts.target.gaps += 1;
+    this.#warn(this.#gaps, "a target may have missed changes", { why });
   }
 
-  /** Retries until the webhook has accepted the change, or its object is set aside. Returns false if the notifier ended first. */
+  /** Retries until the target has accepted the change, or its object is set aside. Returns false if the notifier ended first. */
   async #notify(change: WatchedVersion): Promise<boolean> {
     const { signal } = this.#ended;
     const key = change.path.slice(this.#bucket.length + 2);
     if (this.#refused.holdsBack(key, change)) return true;
     let refusals = 0;
-    const between = backoff(this.#parts.runtime, RETRY_MS, RETRY_MS_MAX, signal);
+    const { runtime, target } = this.#parts;
+    const between = (tries: number): Promise<void> =>
+      backoff(runtime, RETRY_MS, RETRY_MS_MAX, AbortSignal.any([signal, target.recovery]))(tries);
     return await retry({ limit: NEVER_GIVE_UP, between }, async () => {
       if (signal.aborted) return false;
       try {
-        const status = await this.#send(key, change, () => storedVersionOf(this.#parts, change));
-        if (status === undefined) return true;
+        const refusal = await this.#send(key, change, () => storedVersionOf(this.#parts, change));
+        if (refusal === undefined) return true;
         refusals += 1;
-        if (refusals >= REFUSALS_MAX && this.#setAside(key, change, status)) return true;
+        if (refusals >= REFUSALS_MAX && this.#setAside(key, change, refusal)) return true;
       } catch (error) {
         // Retry after any error, even a bug: nothing may be lost.
         this.#warn(this.#waits, "notifications are waiting", { key, error });
@@ -148,17 +151,17 @@ export class BucketNotifier {
   }
 
   /** Returns false if too many objects are set aside already. */
-  #setAside(key: string, change: WatchedVersion, status: number): boolean {
+  #setAside(key: string, change: WatchedVersion, refusal: Refusal): boolean {
     if (this.#refused.size === 0) this.#beforeRefused = this.#events.position;
-    const hasRoom = this.#refused.add(key, change, status);
-    const advice = redirectAdvice(status);
+    const hasRoom = this.#refused.add(key, change, refusal);
+    const advice = redirectAdvice(refusal.status ?? 0);
     if (hasRoom)
-      this.#warn(this.#refusals, "a webhook refuses a notification; it is retried, and those of other objects are still sent", {
+      this.#warn(this.#refusals, "a target refuses a notification; it is retried, and those of other objects are still sent", {
         key,
-        status,
+        ...refusal,
         ...(advice !== undefined && { advice }),
       });
-    else this.#warn(this.#waits, "notifications are waiting, because a webhook refuses too many objects", { key, status });
+    else this.#warn(this.#waits, "notifications are waiting, because a target refuses too many objects", { key, ...refusal });
     return hasRoom;
   }
 
@@ -173,7 +176,7 @@ export class BucketNotifier {
         if ("by" in change) return await this.#send(key, watchedVersionOf(pathOf(key), change), () => Promise.resolve(change));
         return await this.#send(key, erasedDeletion(pathOf(key), change), () => Promise.resolve(undefined));
       },
-      missed: (key) => this.#noteGap(`a version of ${pathOf(key)} was discarded while the webhook refused the object`),
+      missed: (key) => this.#noteGap(`a version of ${pathOf(key)} was discarded while the target refused the object`),
     };
     for (let rounds = 0; !signal.aborted; rounds = this.#refused.size === 0 ? 0 : rounds + 1) {
       const pauseMs = backoffMs(random, FIRST_ROUND_MS, rounds, RETRY_MS_MAX);
@@ -187,27 +190,33 @@ export class BucketNotifier {
     }
   }
 
-  /** Resolves with the HTTP status of a refusal. Undefined: the webhook has accepted the change, or no rule asks for it. */
-  async #send(key: string, watched: WatchedVersion, stored: () => Promise<FileVersion | undefined>): Promise<number | undefined> {
-    const { buckets, webhook, formats } = this.#parts;
+  /** Undefined: the target has accepted the change, or no rule asks for it. */
+  async #send(
+    key: string,
+    watched: WatchedVersion,
+    stored: () => Promise<FileVersion | undefined>,
+  ): Promise<Refusal | undefined> {
+    const { buckets, target, formats } = this.#parts;
     const bucket = this.#bucket;
     const settings = await buckets.settings(bucket);
     const { notifications, versioned = [] } = settings ?? {};
-    const rules = rulesFor(webhook.name, notifications).filter((rule) => isAboutKey(rule, key));
+    const rules = rulesFor(target.id, notifications).filter((rule) => isAboutKey(rule, key));
     if (rules.length === 0) return undefined;
     const change = { bucket, key, watched, stored: await stored(), versioned };
     if (isFetchedFromMinio(change.stored, settings)) return undefined;
     const eventName = eventNameOf(change);
     const rule = rules.find((one) => isAboutEvent(one, eventName));
+    if (rule === undefined) return undefined;
     const source = change.stored && this.#parts.sources?.of(change.stored.operation.random);
-    return rule && (await webhook.notify(await formats.notificationOf(webhook.name, { ...change, source }, eventName, rule.id)));
+    const message = await formats.messageOf(target.id, { ...change, source }, eventName, rule.id);
+    return await target.notify(message, this.#ended.signal);
   }
 
   #warn(limit: LineLimit, message: string, why: Readonly<Record<string, unknown>>): void {
-    const { webhook, runtime } = this.#parts;
+    const { target, runtime } = this.#parts;
     if (this.#ended.signal.aborted) return;
     const more = limit.next(runtime.clock.monotonicMs());
-    if (more !== undefined) runtime.log.warn(message, { webhook: webhook.name, bucket: this.#bucket, ...why, ...more });
+    if (more !== undefined) runtime.log.warn(message, { target: target.id, bucket: this.#bucket, ...why, ...more });
   }
 }
 

@@ -1,17 +1,19 @@
 /**
- * Chooses the format of each webhook's records. A `--webhook` gets Amazon's. The webhooks of MinIO's variables get MinIO's,
- * unless the cluster has stored another choice.
+ * Makes the messages for each target. A queue gets MinIO's records, and a `--webhook` gets Amazon's. The webhooks of MinIO's
+ * variables get MinIO's, unless the cluster has stored another choice.
  */
 
 import * as v from "valibot";
 import type { Client } from "../../../client/client.ts";
 import { WEBHOOK_FORMAT } from "../../../core/base/register-name.ts";
+import { targetNameOf } from "../../../core/bucket-settings/notification-rules.ts";
 import { json, StoredValue } from "../../buckets/stored-value.ts";
 import { awsRecordOf } from "./aws-record.ts";
 import { readLease } from "./lease.ts";
 import { minioRecordOf } from "./minio-record.ts";
 import type { ObjectChange } from "./notification.ts";
-import type { RecordFormat, WebhookOptions } from "./webhook.ts";
+import type { Message } from "./senders/sender.ts";
+import type { RecordFormat, TargetOptions } from "./target.ts";
 
 const Choice = v.looseObject({ format: v.picklist(["minio", "aws"]) });
 type Choice = v.InferOutput<typeof Choice>;
@@ -21,21 +23,22 @@ interface Regions {
   readonly configuredRegion?: string | undefined;
 }
 
-export class WebhookFormats {
+export class TargetFormats {
   readonly #client: Client;
-  readonly #ofMinio: readonly WebhookOptions[];
+  readonly #ofMinio: readonly TargetOptions[];
   readonly #regions: Regions;
   #chosen: Promise<RecordFormat> | undefined;
 
-  constructor(client: Client, webhooks: readonly WebhookOptions[], regions: Regions) {
+  constructor(client: Client, targets: readonly TargetOptions[], regions: Regions) {
     this.#client = client;
-    this.#ofMinio = webhooks.filter(({ format }) => format !== undefined);
+    this.#ofMinio = targets.filter(({ format }) => format !== undefined);
     this.#regions = regions;
   }
 
   /** This must succeed before the webhook's lease is taken, because a lease without a choice stands for Amazon's format. */
-  async formatOf(webhook: string): Promise<RecordFormat> {
-    if (!this.#ofMinio.some(({ name }) => name === webhook)) return "aws";
+  async formatOf(target: string): Promise<RecordFormat> {
+    if (targetNameOf(target).kind !== "webhook") return "minio";
+    if (!this.#ofMinio.some(({ name }) => name === target)) return "aws";
     this.#chosen ??= this.#choose().catch((error: unknown) => {
       this.#chosen = undefined;
       throw error;
@@ -43,14 +46,16 @@ export class WebhookFormats {
     return await this.#chosen;
   }
 
-  /** The body of a request to the webhook. `rule` is the ID of the rule that asks for it. */
-  async notificationOf(webhook: string, change: ObjectChange, eventName: string, rule: string): Promise<string> {
+  /** `target` is the ID of the target, and `rule` that of the rule that asks for the message. */
+  async messageOf(target: string, change: ObjectChange, eventName: string, rule: string): Promise<Message> {
     const { region, configuredRegion } = this.#regions;
     const record =
-      (await this.formatOf(webhook)) === "aws"
+      (await this.formatOf(target)) === "aws"
         ? awsRecordOf(change, eventName, rule, region)
-        : minioRecordOf(change, eventName, "webhook", { client: this.#client, configuredRegion });
-    return JSON.stringify({ EventName: `s3:${eventName}`, Key: `${change.bucket}/${change.key}`, Records: [record] });
+        : minioRecordOf(change, eventName, "target", { client: this.#client, configuredRegion });
+    const [EventName, Key] = [`s3:${eventName}`, `${change.bucket}/${change.key}`];
+    const body = JSON.stringify({ EventName, Key, Records: [record] });
+    return { bucket: change.bucket, key: Key, eventName: EventName, record, body };
   }
 
   async #choose(): Promise<RecordFormat> {

@@ -9,22 +9,25 @@ interface Begun {
   isDone: boolean;
 }
 
-/**
- * Maximum number of events from the oldest unfinished one to the newest. More would use memory without being faster. After a
- * crash, up to this many are sent again.
- */
-const BEGUN_MAX = 64;
+/** At least this many events may be in progress, so that reading them overlaps with sending. */
+const BEGUN_MIN = 64;
 
 export class InOrder {
   readonly #begun: Begun[] = [];
   /** For each file, the last event in progress. */
   readonly #last = new Map<string, Promise<void>>();
   readonly #signal: AbortSignal;
+  /** The most events from the oldest unfinished one to the newest. More would use memory without being faster. */
+  readonly #begunMax: number;
   #position: string;
   #hasRoom = (): void => {};
 
-  /** `position`: where the watch begins. `signal`: once it is aborted, nothing more has to be done. */
-  constructor(position: string, signal: AbortSignal) {
+  /**
+   * `position`: where the watch begins. `signal`: once it is aborted, nothing more has to be done. `width`: how many events the
+   * receiver takes at a time.
+   */
+  constructor(position: string, signal: AbortSignal, width = 0) {
+    this.#begunMax = Math.max(width, BEGUN_MIN);
     this.#position = position;
     this.#signal = signal;
     signal.addEventListener("abort", () => this.#hasRoom(), { once: true });
@@ -53,7 +56,7 @@ export class InOrder {
       this.#advance();
     });
     this.#last.set(path, own);
-    if (this.#begun.length >= BEGUN_MAX && !this.#signal.aborted)
+    if (this.#begun.length >= this.#begunMax && !this.#signal.aborted)
       await new Promise<void>((resolve) => {
         this.#hasRoom = resolve;
       });
@@ -69,6 +72,6 @@ export class InOrder {
       this.#position = oldest.position;
       this.#begun.shift();
     }
-    if (this.#begun.length < BEGUN_MAX) this.#hasRoom();
+    if (this.#begun.length < this.#begunMax) this.#hasRoom();
   }
 }

@@ -1,6 +1,6 @@
 /**
- * The lease (buckets/lease.ts) that decides which gateway notifies a webhook. A gateway that takes over resumes at the last
- * stored position, so the webhook may get some notifications twice, but it misses none.
+ * The lease (buckets/lease.ts) that decides which gateway notifies a target. A gateway that takes over resumes at the last
+ * stored position, so the target may get some notifications twice, but it misses none.
  *
  * A resting gateway that has no progress to store renews the lease half as often, and says so in the register. Another gateway
  * that waits for the lease objects there. The holder then renews it as usual, so one failed renewal does not lose the lease.
@@ -38,10 +38,10 @@ export class WebhookLease {
   readonly #register: string;
   readonly #lease: Lease<Stored>;
 
-  constructor(client: Client, runtime: Runtime, webhook: string) {
+  constructor(client: Client, runtime: Runtime, target: string) {
     this.#runtime = runtime;
-    this.#register = webhookName(webhook);
-    this.#lease = new Lease(runtime, webhookRegister(client, webhook), CODEC, { timeoutMs: LEASE_RENEW_MS });
+    this.#register = webhookName(target);
+    this.#lease = new Lease(runtime, webhookRegister(client, target), CODEC, { timeoutMs: LEASE_RENEW_MS });
   }
 
   /**
@@ -59,7 +59,7 @@ export class WebhookLease {
         if (found?.value.pace === "resting") await this.#lease.amend(found, { ...found.value, pace: "awaited" });
       } catch (error) {
         if (!isOperatingFailure(error)) throw error;
-        if (!hasFailed) log.warn("a webhook cannot be notified now", { register: this.#register, error });
+        if (!hasFailed) log.warn("a target cannot be notified now", { register: this.#register, error });
         hasFailed = true;
       }
     }
@@ -88,16 +88,16 @@ export class WebhookLease {
   }
 }
 
-function webhookRegister(client: Client, webhook: string): StoredValue<Stored> {
-  return new StoredValue<Stored>(client, webhookName(webhook), {
-    ...json(StoredLease, "the state of a webhook"),
+function webhookRegister(client: Client, target: string): StoredValue<Stored> {
+  return new StoredValue<Stored>(client, webhookName(target), {
+    ...json(StoredLease, "the state of a notification target"),
     encode: ({ gateway, places, pace }) => encodeLease(gateway, places, client.map.policy.inlineLimitBytes, pace),
   });
 }
 
-/** Undefined: no gateway has notified this webhook yet. @throws QdfsError CORRUPT, and as a read does */
-export async function readLease(client: Client, webhook: string): Promise<Stored | undefined> {
-  return (await webhookRegister(client, webhook).read(LEASE_RENEW_MS))?.value;
+/** Undefined: no gateway has notified this target yet. @throws QdfsError CORRUPT, and as a read does */
+export async function readLease(client: Client, target: string): Promise<Stored | undefined> {
+  return (await webhookRegister(client, target).read(LEASE_RENEW_MS))?.value;
 }
 
 /** Ways to make the register smaller, in the order in which they are tried. None loses a notification, but some repeat them. */

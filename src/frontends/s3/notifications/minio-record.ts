@@ -5,6 +5,7 @@ import { LOCK } from "../../../core/cluster/retention/locks.ts";
 import { idOf, type WithClient } from "../../buckets/versions.ts";
 import { etagOf, STORAGE_CLASS } from "../../s3-protocol/attributes.ts";
 import { metadataOf, type ObjectChange } from "./notification.ts";
+import type { EventRecord } from "./senders/sender.ts";
 
 /** The stored headers that MinIO reports among the user metadata. */
 const REPORTED_HEADERS: readonly string[] = [
@@ -18,13 +19,13 @@ interface Deployment extends WithClient {
   readonly configuredRegion?: string | undefined;
 }
 
-/** One element of `Records`. A webhook gets the object's key encoded like a query parameter, and a listener gets it as it is. */
+/** One element of `Records`. A target gets the object's key encoded like a query parameter, and a listener gets it as it is. */
 export function minioRecordOf(
   change: ObjectChange,
   eventName: string,
-  receiver: "webhook" | "listener",
+  receiver: "target" | "listener",
   { client, configuredRegion: region = "" }: Deployment,
-): object {
+): EventRecord {
   const { bucket, key, watched, stored, versioned, read, source } = change;
   const principalId = principalOf(read?.by ?? watched.by);
   const versionId = stored && idOf(versioned, stored);
@@ -51,7 +52,7 @@ export function minioRecordOf(
       object: {
         key: receiver === "listener" ? key : uriEncoded(key).replaceAll("%20", "+"),
         ...(!watched.deleted && { size: watched.sizeBytes || undefined, eTag: stored && etagOf(stored) }),
-        ...(!watched.deleted && stored && !change.hidesMetadata && attributesOf(key, stored, receiver === "webhook")),
+        ...(!watched.deleted && stored && !change.hidesMetadata && attributesOf(key, stored, receiver === "target")),
         ...(versioned.length > 0 && { versionId }),
         sequencer: sequencerOf(watched),
       },

@@ -1,4 +1,4 @@
-/** Sends one webhook the events of all buckets that subscribe to it, while this gateway holds the webhook's lease (lease.ts). */
+/** Sends one target the events of all buckets that subscribe to it, while this gateway holds the target's lease (lease.ts). */
 
 import { inParallel } from "../../../core/base/concurrency/parallel.ts";
 import { routinePause } from "../../../core/base/concurrency/rest.ts";
@@ -11,7 +11,7 @@ import { continuedProgress, type Progress, type ProgressByBucket } from "../../.
 import { LEASE_RENEW_MS } from "../../buckets/lease.ts";
 import { BucketNotifier, type NotifierParts, WARNED_MS } from "./bucket-notifier.ts";
 import { WebhookLease } from "./lease.ts";
-import type { Webhook } from "./webhook.ts";
+import type { Target } from "./target.ts";
 
 /** The buckets' positions, about 150 bytes each, must fit into a register without chunks. Gateways may not store chunks. */
 const BUCKETS_MAX = 400;
@@ -20,7 +20,7 @@ const READS = { count: 16, weight: Number.POSITIVE_INFINITY };
 const READING_SHARE = 0.05;
 
 export class Notifier {
-  readonly webhook: Webhook;
+  readonly target: Target;
   readonly #parts: NotifierParts;
   readonly #lease: WebhookLease;
   readonly #stopped = new AbortController();
@@ -28,18 +28,18 @@ export class Notifier {
   #buckets: BucketNotifiers | undefined;
 
   constructor(parts: NotifierParts) {
-    this.webhook = parts.webhook;
+    this.target = parts.target;
     this.#parts = parts;
-    this.#lease = new WebhookLease(parts.client, parts.runtime, parts.webhook.name);
+    this.#lease = new WebhookLease(parts.client, parts.runtime, parts.target.id);
     this.#running = this.#run();
   }
 
-  /** The time of the oldest change that the webhook does not know yet. Undefined: none, or another gateway notifies it. */
+  /** The time of the oldest change that the target does not know yet. Undefined: none, or another gateway notifies it. */
   get oldestMs(): number | undefined {
     return this.#buckets?.oldestMs;
   }
 
-  /** The number of objects whose notifications the webhook refuses. 0 also if another gateway notifies it. */
+  /** The number of objects whose notifications the target refuses. 0 also if another gateway notifies it. */
   get refusedCount(): number {
     return this.#buckets?.refusedCount ?? 0;
   }
@@ -48,6 +48,7 @@ export class Notifier {
   async stop(): Promise<void> {
     this.#stopped.abort();
     await this.#running;
+    this.target.close();
   }
 
   async #run(): Promise<void> {
@@ -55,10 +56,10 @@ export class Notifier {
     const { timers, log } = this.#parts.runtime;
     while (!signal.aborted) {
       try {
-        const cursors = await this.#lease.take(signal, () => this.#parts.formats.formatOf(this.webhook.name));
+        const cursors = await this.#lease.take(signal, () => this.#parts.formats.formatOf(this.target.id));
         if (cursors !== undefined) await this.#notify(cursors);
       } catch (error) {
-        log.warn("notifications have stopped for a moment because of a bug", { webhook: this.webhook.name, error });
+        log.warn("notifications have stopped for a moment because of a bug", { target: this.target.id, error });
         await pause(timers, LEASE_RENEW_MS, signal);
       }
     }
@@ -131,7 +132,7 @@ class BucketNotifiers {
         (bucket) => this.#readRulesOf(bucket),
       );
     } catch (error) {
-      log.warn("the rules for a webhook cannot be read because of a bug", { webhook: this.#parts.webhook.name, error });
+      log.warn("the rules for a target cannot be read because of a bug", { target: this.#parts.target.id, error });
     }
     this.#isReading = false;
     const nowMs = clock.monotonicMs();
@@ -151,13 +152,13 @@ class BucketNotifiers {
   }
 
   async #readRulesOf(bucket: string): Promise<void> {
-    const { buckets, webhook, runtime } = this.#parts;
+    const { buckets, target, runtime } = this.#parts;
     const settings = await buckets.settings(bucket).catch((error: unknown) => {
       if (!isOperatingFailure(error)) throw error;
       return "unknown" as const;
     });
     if (settings === "unknown" || this.#isEnded) return;
-    const since = rulesFor(webhook.name, settings?.notifications)[0]?.since;
+    const since = rulesFor(target.id, settings?.notifications)[0]?.since;
     const continued = since === undefined ? undefined : continuedProgress(this.#cursors.get(bucket), since);
     if (continued !== undefined && this.#notifiers.has(bucket)) return;
     void this.#notifiers.get(bucket)?.end();
@@ -166,8 +167,8 @@ class BucketNotifiers {
     if (since === undefined) return;
     if (this.#cursors.size >= BUCKETS_MAX) {
       const more = this.#full.next(runtime.clock.monotonicMs());
-      const message = `a webhook can be notified of at most ${BUCKETS_MAX} buckets, so this one waits`;
-      if (more !== undefined) runtime.log.warn(message, { webhook: webhook.name, bucket, ...more });
+      const message = `a target can be notified of at most ${BUCKETS_MAX} buckets, so this one waits`;
+      if (more !== undefined) runtime.log.warn(message, { target: target.id, bucket, ...more });
       return;
     }
     const progress = continued ?? { since, position: since };

@@ -1,4 +1,4 @@
-/** Notifies webhooks of the reads that this gateway answers. The cluster does not log reads, so each is sent at most once. */
+/** Notifies targets of the reads that this gateway answers. The cluster does not log reads, so each is sent at most once. */
 
 import { watchedVersionOf } from "../../../client/files/watch.ts";
 import { messageOf } from "../../../core/base/errors.ts";
@@ -8,28 +8,29 @@ import type { BucketSettings } from "../../../core/bucket-settings/settings.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import { WARNED_MS } from "./bucket-notifier.ts";
 import type { EventSource } from "./event-sources.ts";
-import type { WebhookFormats } from "./formats.ts";
+import type { TargetFormats } from "./formats.ts";
 import type { ObjectRead } from "./notification.ts";
-import { Webhook, type WebhookOptions } from "./webhook.ts";
+import type { Message } from "./senders/sender.ts";
+import { Target, type TargetOptions } from "./target.ts";
 
-/** The limit for each webhook. Further notifications are dropped. */
+/** The limit for each target. Further notifications are dropped. */
 const PENDING_MAX = 5_000;
 
-interface Target {
-  readonly webhook: Webhook;
+interface Receiver {
+  readonly target: Target;
   readonly pending: Set<Promise<void>>;
   readonly warnings: LineLimit;
 }
 
 export class ReadNotifier {
-  readonly #targets: readonly Target[];
+  readonly #receivers: readonly Receiver[];
   readonly #runtime: Runtime;
-  readonly #formats: WebhookFormats;
+  readonly #formats: TargetFormats;
 
-  constructor(webhooks: readonly WebhookOptions[], runtime: Runtime, formats: WebhookFormats) {
-    // These have their own limits on concurrent requests, so reads never delay the notifications of changes.
-    this.#targets = webhooks.map((options) => ({
-      webhook: new Webhook(options, runtime),
+  constructor(targets: readonly TargetOptions[], runtime: Runtime, formats: TargetFormats) {
+    // These have their own connections and limits, so reads never delay the notifications of changes.
+    this.#receivers = targets.map((options) => ({
+      target: new Target(options, runtime),
       pending: new Set(),
       warnings: new LineLimit(1, WARNED_MS),
     }));
@@ -37,41 +38,45 @@ export class ReadNotifier {
     this.#formats = formats;
   }
 
-  /** Does not wait for the webhooks. */
+  /** Does not wait for the targets. */
   notify(bucket: string, { notifications, versioned }: BucketSettings, read: ObjectRead, source: EventSource): void {
     const { path, stored, how } = read;
     const key = path.slice(bucket.length + 2);
     const eventName = `ObjectAccessed:${how}`;
-    for (const target of this.#targets) {
-      const rule = rulesFor(target.webhook.name, notifications).find(
+    for (const receiver of this.#receivers) {
+      const rule = rulesFor(receiver.target.id, notifications).find(
         (one) => isAboutKey(one, key) && isAboutEvent(one, eventName),
       );
       if (rule === undefined) continue;
       const change = { bucket, key, watched: watchedVersionOf(path, stored), stored, versioned, read, source };
-      if (target.pending.size >= PENDING_MAX) this.#warn(target, "too many notifications are waiting");
-      else this.#send(target, this.#formats.notificationOf(target.webhook.name, change, eventName, rule.id));
+      if (receiver.pending.size >= PENDING_MAX) this.#warn(receiver, "too many notifications are waiting");
+      else this.#send(receiver, this.#formats.messageOf(receiver.target.id, change, eventName, rule.id));
     }
   }
 
   /** Waits for the pending notifications. */
   async flush(): Promise<void> {
-    await Promise.all(this.#targets.flatMap(({ pending }) => [...pending]));
+    await Promise.all(this.#receivers.flatMap(({ pending }) => [...pending]));
   }
 
-  #send(target: Target, notification: Promise<string>): void {
+  close(): void {
+    for (const { target } of this.#receivers) target.close();
+  }
+
+  #send(receiver: Receiver, notification: Promise<Message>): void {
     const sent: Promise<void> = notification
-      .then((body) => target.webhook.notify(body))
-      .then((status) => (status === undefined ? undefined : `the webhook answered with status ${status}`), messageOf)
+      .then((message) => receiver.target.notify(message))
+      .then((refusal) => refusal?.reason, messageOf)
       .then((failure) => {
-        target.pending.delete(sent);
-        if (failure !== undefined) this.#warn(target, failure);
+        receiver.pending.delete(sent);
+        if (failure !== undefined) this.#warn(receiver, failure);
       });
-    target.pending.add(sent);
+    receiver.pending.add(sent);
   }
 
-  #warn({ webhook, warnings }: Target, why: string): void {
+  #warn({ target, warnings }: Receiver, why: string): void {
     const { clock, log } = this.#runtime;
     const more = warnings.next(clock.monotonicMs());
-    if (more !== undefined) log.warn("a webhook has missed the notification of a read", { webhook: webhook.name, why, ...more });
+    if (more !== undefined) log.warn("a target has missed the notification of a read", { target: target.id, why, ...more });
   }
 }

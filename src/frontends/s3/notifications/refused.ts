@@ -1,6 +1,6 @@
 /**
- * The objects of one bucket whose notification a webhook has refused. They are set aside, so that other objects do not wait for
- * them, and are retried until the webhook accepts them. Later changes of such an object wait behind the refused one, which keeps
+ * The objects of one bucket whose notification a target has refused. They are set aside, so that other objects do not wait for
+ * them, and are retried until the target accepts them. Later changes of such an object wait behind the refused one, which keeps
  * the order for each key.
  *
  * No notification is stored. For each object, this is only the range of versions that are still to be sent; the versions
@@ -10,11 +10,14 @@
 
 import type { FileVersion, WatchedVersion } from "../../../client/types.ts";
 import type { Mark, RefusedObject } from "../../../core/bucket-settings/webhook-progress.ts";
+import type { Refusal } from "./senders/sender.ts";
 
-/** Beyond this number of objects, the bucket's notifications wait, as they do while the webhook is down. */
+/** Beyond this number of objects, the bucket's notifications wait, as they do while the target is down. */
 export const REFUSED_MAX = 1_000;
 /** The number of versions of one object that a retry holds in memory. */
 const VERSIONS_MAX = 1_000;
+/** The reasons are stored in the target's register, which is small. */
+const REASON_LENGTH_MAX = 100;
 
 /** A change as the cluster keeps it, or only the mark of a deletion whose file has been erased. */
 export type KeptChange = FileVersion | Mark;
@@ -22,9 +25,9 @@ export type KeptChange = FileVersion | Mark;
 export interface RetryPorts {
   /** The kept versions of the object, newest first. `below`: only those with a lower number. */
   versions(key: string, below?: number): AsyncIterable<FileVersion>;
-  /** Resolves with the HTTP status of a refusal, or with undefined if the webhook has accepted the notification. */
-  send(key: string, change: KeptChange): Promise<number | undefined>;
-  /** A version was discarded before the webhook accepted it. */
+  /** Resolves with undefined if the target has accepted the notification. */
+  send(key: string, change: KeptChange): Promise<Refusal | undefined>;
+  /** A version was discarded before the target accepted it. */
   missed(key: string): void;
 }
 
@@ -37,6 +40,10 @@ function markOf(change: KeptChange | WatchedVersion): Mark {
   const { writtenAtMs, version, by } = change;
   const isDeletion = "deleted" in change ? change.deleted : change.tombstone;
   return { writtenAtMs, version, ...(isDeletion && { deletedBy: by }) };
+}
+
+function storedFormOf({ status, reason }: Refusal): Pick<RefusedObject, "status" | "reason"> {
+  return status === undefined ? { status: 0, reason: reason.slice(0, REASON_LENGTH_MAX) } : { status };
 }
 
 export class RefusedObjects {
@@ -61,9 +68,9 @@ export class RefusedObjects {
   }
 
   /** Sets the object aside. Returns false if there is no room. */
-  add(key: string, change: WatchedVersion, status: number): boolean {
+  add(key: string, change: WatchedVersion, refusal: Refusal): boolean {
     if (this.size >= REFUSED_MAX) return false;
-    this.#objects.set(key, { key, status, first: markOf(change), last: markOf(change) });
+    this.#objects.set(key, { key, ...storedFormOf(refusal), first: markOf(change), last: markOf(change) });
     return true;
   }
 
@@ -80,9 +87,9 @@ export class RefusedObjects {
     if (object === undefined) return;
     const isAccepted = async (version: KeptChange): Promise<boolean> => {
       object.first = markOf(version);
-      const status = await ports.send(key, version);
-      object.status = status ?? object.status;
-      return status === undefined;
+      const refusal = await ports.send(key, version);
+      if (refusal !== undefined) Object.assign(object, storedFormOf(refusal));
+      return refusal === undefined;
     };
     // Usually the first change is refused again, so the others are not read yet.
     let done = object.first;

@@ -90,7 +90,7 @@ export class World {
       runtime,
       keys,
       region: "us-east-1",
-      webhooks: new Set(),
+      targets: new Set(),
       providers,
       ...ofGateway,
     });

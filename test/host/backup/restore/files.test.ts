@@ -11,7 +11,7 @@ import { unfinishedRestores } from "../../../../src/frontends/buckets/restore-re
 import { Windows } from "../../../../src/frontends/buckets/windows.ts";
 import { chooseGeneration } from "../../../../src/host/backup/restore/selection.ts";
 import { activateRules } from "../../../../src/host/backup/settings/paused-rules.ts";
-import { Receiver } from "../../../frontends/s3/receiver.ts";
+import { Receiver, webhookAt } from "../../../frontends/s3/receiver.ts";
 import { useLightClusters } from "../../../support/light-clusters.ts";
 import { LONG } from "../../../support/long.ts";
 import { until } from "../../../support/patience.ts";
@@ -142,8 +142,8 @@ test.if(LONG)("a damaged backup returns all that is intact, and names the rest",
 test.if(LONG)("settings and locks return, but lifecycle rules and webhooks wait for their activation", async () => {
   using receiver = new Receiver();
   using oldReceiver = new Receiver();
-  await using old = await startStore({ webhooks: [{ name: "app", url: oldReceiver.url, format: "aws" }] });
-  await using store = await startStore({ webhooks: [{ name: "app", url: receiver.url }] });
+  await using old = await startStore({ targets: [{ ...webhookAt("app", oldReceiver.url), format: "aws" }] });
+  await using store = await startStore({ targets: [webhookAt("app", receiver.url)] });
   await old.buckets.create("docs", "", true);
   await old.ok("PUT", "/docs/held", "held", { "x-amz-object-lock-legal-hold": "ON" });
   const rule = { prefix: "", tags: {}, expireAfterMs: 86_400_000 };

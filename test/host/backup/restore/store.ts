@@ -10,7 +10,7 @@ import type { AccessKey } from "../../../../src/frontends/iam/keys/open-keys.ts"
 import { S3Keys } from "../../../../src/frontends/iam/keys/s3-keys.ts";
 import type { ProviderConfig } from "../../../../src/frontends/iam/oidc/config.ts";
 import { UserAdministration } from "../../../../src/frontends/iam/users/administration.ts";
-import type { WebhookOptions } from "../../../../src/frontends/s3/notifications/webhook.ts";
+import type { TargetOptions } from "../../../../src/frontends/s3/notifications/target.ts";
 import { Backup } from "../../../../src/host/backup/format/backup.ts";
 import { type RestoreOptions, restoreStore } from "../../../../src/host/backup/restore/restore.ts";
 import type { Source } from "../../../../src/host/backup/restore/selection.ts";
@@ -25,16 +25,16 @@ interface StoreOptions {
   readonly isSecure?: boolean;
   readonly isEncrypted?: boolean;
   readonly providers?: readonly ProviderConfig[];
-  readonly webhooks?: readonly WebhookOptions[];
+  readonly targets?: readonly TargetOptions[];
 }
 
-export async function startStore({ isSecure, isEncrypted, webhooks, providers }: StoreOptions = {}) {
+export async function startStore({ isSecure, isEncrypted, targets, providers }: StoreOptions = {}) {
   const addresses: string[] = [];
   const serveSecure = (token: string) => {
     addresses[0] = token;
     return serveUpS3(runtime, token, 0);
   };
-  const s3 = await ServedS3.start({ webhooks, providers }, isSecure ? serveSecure : undefined, { isEncrypted });
+  const s3 = await ServedS3.start({ targets, providers }, isSecure ? serveSecure : undefined, { isEncrypted });
   const { client } = s3;
   const admin = administratorOf(client, addresses, runtime);
   let backup: Backup | undefined;

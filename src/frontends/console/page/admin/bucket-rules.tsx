@@ -233,7 +233,7 @@ export function NotificationSetting({ name }: { readonly name: string }) {
   const { answer: rules, failure } = useAnswer(name, () => ask<readonly Notification[]>("notifications", { name }));
   const about = (
     <>
-      Webhooks that are told about changes. Set them with an S3 client, for example with <code>mc event add</code>.
+      Webhooks and queues that are told about changes. Set them with an S3 client, for example with <code>mc event add</code>.
     </>
   );
   const items = rules?.map(({ arn, events, prefix, suffix }, index) => (
@@ -247,7 +247,7 @@ export function NotificationSetting({ name }: { readonly name: string }) {
   return (
     <Setting label="Notifications" value={items && <Some items={items} max={1} />} failure={failure}>
       <DialogButton label="Show" title="Notifications" kind="bare" about={about}>
-        {items?.length ? <Some items={items} max={items.length} /> : <p>No webhook is notified.</p>}
+        {items?.length ? <Some items={items} max={items.length} /> : <p>No webhook or queue is notified.</p>}
       </DialogButton>
     </Setting>
   );

@@ -1,5 +1,6 @@
 /** The kinds of targets that buckets can notify. sender.ts has their contract. */
 
 import type { TargetKind } from "./sender.ts";
+import { WEBHOOK } from "./webhook.ts";
 
-export const KINDS: readonly TargetKind[] = [];
+export const KINDS: readonly TargetKind[] = [WEBHOOK];

@@ -24,6 +24,8 @@ export interface TargetKind<Settings = unknown> {
   readonly secrets: readonly string[];
   /** How many calls of `send` may be pending on one sender, at most 256. */
   readonly inFlightMax: number;
+  /** Each message is a `fetch` of its own. A failure then ends only that message, and the sender must obey its signal. */
+  readonly isConnectionless?: boolean;
 
   /**
    * Translates our own URL into settings with MinIO's names, as in `{ BROKERS: url.host, TOPIC: "events" }`, which `settingsOf`

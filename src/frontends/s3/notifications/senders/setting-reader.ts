@@ -8,6 +8,8 @@ const ON = /^(on|true|t|yes|1|enabled)$/i;
 const OFF = /^(off|false|f|no|0|disabled|)$/i;
 /** qdfs needs no queue of its own, because the cluster has the list of changes. */
 const IGNORED_BY_ALL: readonly string[] = ["QUEUE_DIR", "QUEUE_LIMIT", "COMMENT"];
+/** Shorter texts occur in ordinary words, so removing them would garble an error, and show what they are. */
+const SECRET_LENGTH_MIN = 4;
 
 export interface SettingProblem {
   readonly setting: string;
@@ -23,6 +25,8 @@ export interface ReadSettings<Settings> {
   /** The settings that have an effect, or that would be refused. */
   readonly used: ReadonlySet<string>;
   readonly ignored: readonly string[];
+  /** The values that no error may show. */
+  readonly secrets: readonly string[];
 }
 
 /** `textOf` returns the value of a setting, or an empty text. */
@@ -65,5 +69,6 @@ export function readSettings<Settings>(kind: TargetKind<Settings>, textOf: (sett
   for (const [setting, why] of Object.entries(kind.refused))
     if (!OFF.test(text(setting))) refuse(setting, `cannot be honoured: ${why}`);
   const settings = kind.settingsOf(reader);
-  return { settings, problems: [...problems.values()], used, ignored: [...IGNORED_BY_ALL, ...kind.ignored] };
+  const secrets = kind.secrets.map(textOf).filter((secret) => secret.length >= SECRET_LENGTH_MIN);
+  return { settings, secrets, problems: [...problems.values()], used, ignored: [...IGNORED_BY_ALL, ...kind.ignored] };
 }
