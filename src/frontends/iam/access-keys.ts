@@ -69,6 +69,11 @@ export class AccessKeys {
     return this.#keys.get(accessKey);
   }
 
+  /** The access key of an account. While a new root key is pending, it is that one. */
+  accessKeyOf(account: string): string | undefined {
+    return [...this.#keys.values()].findLast(({ owner }) => owner === account)?.accessKey;
+  }
+
   /** The accounts that have a key. */
   owners(): ReadonlySet<string | undefined> {
     return this.#owners;

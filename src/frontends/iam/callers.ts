@@ -44,7 +44,7 @@ export class Callers {
   readonly sso: SingleSignOn;
   /** Undefined: this gateway has no LDAP directory. */
   readonly ldap: LdapSignOn | undefined;
-  readonly #keys: AccessKeys;
+  readonly keys: AccessKeys;
   readonly #owners: Owners;
   readonly #runtime: Runtime;
   readonly #sessions: Sessions;
@@ -59,7 +59,7 @@ export class Callers {
     ldap?: LdapConfig,
     ldapServer?: LdapServer,
   ) {
-    this.#keys = keys;
+    this.keys = keys;
     this.#owners = owners;
     this.#runtime = runtime;
     this.#sessions = new Sessions(keys, runtime.clock);
@@ -120,7 +120,7 @@ export class Callers {
 
   /** Whether this text is or was an access key, and so is safe to log. It need not be valid. */
   isAccessKey(text: string): boolean {
-    return this.#keys.get(text) !== undefined || this.#users?.known.hasSeen(text) === true || GENERATED_KEY.test(text);
+    return this.keys.get(text) !== undefined || this.#users?.known.hasSeen(text) === true || GENERATED_KEY.test(text);
   }
 
   /** The users that are in force. @throws S3Error ServiceUnavailable */
@@ -130,7 +130,7 @@ export class Callers {
 
   /** Like `users`, but first looks whether their account has been created or replaced, as `identify` does. */
   async usersOfCurrentAccount(): Promise<UserDirectory> {
-    await this.#keys.refresh();
+    await this.keys.refresh();
     return await this.users();
   }
 
@@ -168,7 +168,7 @@ export class Callers {
 
   /** Tries `find` without reading the users, and reads them only if it does not know the caller. */
   async #withUsers<Found>(ageMs: number | undefined, find: (users: UserDirectory) => Found): Promise<Found> {
-    await this.#keys.refresh();
+    await this.keys.refresh();
     const current = ageMs === undefined ? this.#ofAccount()?.known.ifCurrent : undefined;
     if (current !== undefined) return find(current);
     try {
@@ -181,7 +181,7 @@ export class Callers {
 
   /** Users belong to one account. When it is revoked or replaced, everything that was read with it is forgotten. */
   #ofAccount(): UsersOfAccount | undefined {
-    const account = this.#keys.usersAccount;
+    const account = this.keys.usersAccount;
     if (account === undefined) {
       void this.flushSignIns();
       this.#users = undefined;

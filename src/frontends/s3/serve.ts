@@ -245,7 +245,7 @@ async function assembleGateway(options: S3Options, resources: Resources): Promis
   const names = new Set(targets.map(targetId));
   const forward = (operation: string, source: EventSource): void => void siblings?.tell({ kind: "source", operation, source });
   const sources = targets.length === 0 ? undefined : new EventSources(isFirstOnPort(options) ? undefined : forward);
-  const formats = new TargetFormats(client, targets, options);
+  const formats = new TargetFormats(client, targets, { region, configuredRegion, keys });
   const readNotifier = new ReadNotifier(targets, runtime, formats);
   const common = {
     client,

@@ -315,13 +315,19 @@ describe("the configuration of a bucket", () => {
 
 test.if(LONG)("works in a secure cluster, where the gateway writes nothing else in its own name", async () => {
   await using secure = await ServedS3.start({}, (admin) =>
-    serveUpS3(realRuntime("warn"), admin, 0, { targets: [webhookAt("index", receiver.url)] }),
+    serveUpS3(realRuntime("warn"), admin, 0, {
+      targets: [webhookAt("index", receiver.url), { ...webhookAt("minio", other.url), format: "minio" }],
+    }),
   );
   await secure.send("PUT", "/photos");
-  expect((await secure.send("PUT", "/photos?notification", configuration({}))).status).toBe(200);
+  expect(
+    (await secure.send("PUT", "/photos?notification", configuration({}, { arn: "arn:minio:sqs::minio:webhook" }))).status,
+  ).toBe(200);
   await secure.send("PUT", "/photos/a", "1");
   await seen(1);
   expect(receiver.records[0]?.userIdentity).toEqual({ principalId: "s3-of-up" });
+  await seen(1, other);
+  expect(other.records[0]?.userIdentity).toEqual({ principalId: secure.gateway.accessKey });
   await secure.gateway.drain();
   await secure.client.put("/photos/b", Buffer.from("2"));
   secure.gateway = await secure.serve();

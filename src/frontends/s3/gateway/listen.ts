@@ -132,7 +132,10 @@ async function lineOf(call: Call, filter: Filter, happened: WatchEvent | ReadEve
   const eventName = happened.kind === "read" ? `ObjectAccessed:${happened.how}` : eventNameOf(change);
   if (!isAboutEvent(filter, eventName)) return undefined;
   const read = happened.kind === "read" ? happened : undefined;
-  const record = minioRecordOf({ ...change, read, hidesMetadata: !mayRead }, eventName, "listener", call);
+  const record = minioRecordOf({ ...change, read, hidesMetadata: !mayRead }, eventName, "listener", {
+    ...call,
+    keys: call.callers.keys,
+  });
   return `${JSON.stringify({ Records: [record] })}\n`;
 }
 

@@ -10,7 +10,7 @@ import { targetNameOf } from "../../../core/bucket-settings/notification-rules.t
 import { json, StoredValue } from "../../buckets/stored-value.ts";
 import { awsRecordOf } from "./aws-record.ts";
 import { readLease } from "./lease.ts";
-import { minioRecordOf } from "./minio-record.ts";
+import { type Deployment, minioRecordOf } from "./minio-record.ts";
 import type { ObjectChange } from "./notification.ts";
 import type { Message } from "./senders/sender.ts";
 import type { RecordFormat, TargetOptions } from "./target.ts";
@@ -18,21 +18,20 @@ import type { RecordFormat, TargetOptions } from "./target.ts";
 const Choice = v.looseObject({ format: v.picklist(["minio", "aws"]) });
 type Choice = v.InferOutput<typeof Choice>;
 
-interface Regions {
+interface Surroundings extends Omit<Deployment, "client"> {
   readonly region: string;
-  readonly configuredRegion?: string | undefined;
 }
 
 export class TargetFormats {
   readonly #client: Client;
   readonly #ofMinio: readonly TargetOptions[];
-  readonly #regions: Regions;
+  readonly #surroundings: Surroundings;
   #chosen: Promise<RecordFormat> | undefined;
 
-  constructor(client: Client, targets: readonly TargetOptions[], regions: Regions) {
+  constructor(client: Client, targets: readonly TargetOptions[], surroundings: Surroundings) {
     this.#client = client;
     this.#ofMinio = targets.filter(({ format }) => format !== undefined);
-    this.#regions = regions;
+    this.#surroundings = surroundings;
   }
 
   /** This must succeed before the webhook's lease is taken, because a lease without a choice stands for Amazon's format. */
@@ -48,11 +47,11 @@ export class TargetFormats {
 
   /** `target` is the ID of the target, and `rule` that of the rule that asks for the message. */
   async messageOf(target: string, change: ObjectChange, eventName: string, rule: string): Promise<Message> {
-    const { region, configuredRegion } = this.#regions;
+    const { region, configuredRegion, keys } = this.#surroundings;
     const record =
       (await this.formatOf(target)) === "aws"
         ? awsRecordOf(change, eventName, rule, region)
-        : minioRecordOf(change, eventName, "target", { client: this.#client, configuredRegion });
+        : minioRecordOf(change, eventName, "target", { client: this.#client, configuredRegion, keys });
     const [EventName, Key] = [`s3:${eventName}`, `${change.bucket}/${change.key}`];
     const body = JSON.stringify({ EventName, Key, Records: [record] });
     return { bucket: change.bucket, key: Key, eventName: EventName, record, body };

@@ -1,8 +1,10 @@
 /** The record of an event in MinIO's format. test/frontends/s3/minio/events.test.ts compares it with that of a real MinIO. */
 import type { FileVersion, WatchedVersion } from "../../../client/types.ts";
 import { uriEncoded } from "../../../core/base/uri.ts";
+import { isRootAccount } from "../../../core/cluster/accounts.ts";
 import { LOCK } from "../../../core/cluster/retention/locks.ts";
 import { idOf, type WithClient } from "../../buckets/versions.ts";
+import type { AccessKeys } from "../../iam/access-keys.ts";
 import { etagOf, STORAGE_CLASS } from "../../s3-protocol/attributes.ts";
 import { metadataOf, type ObjectChange } from "./notification.ts";
 import type { EventRecord } from "./senders/sender.ts";
@@ -14,7 +16,8 @@ const REPORTED_HEADERS: readonly string[] = [
 ];
 const NS_PER_MS = 1_000_000n;
 
-interface Deployment extends WithClient {
+export interface Deployment extends WithClient {
+  readonly keys: Pick<AccessKeys, "accessKeyOf">;
   /** MinIO reports a region only if its operator has set one. */
   readonly configuredRegion?: string | undefined;
 }
@@ -24,10 +27,10 @@ export function minioRecordOf(
   change: ObjectChange,
   eventName: string,
   receiver: "target" | "listener",
-  { client, configuredRegion: region = "" }: Deployment,
+  { client, keys, configuredRegion: region = "" }: Deployment,
 ): EventRecord {
   const { bucket, key, watched, stored, versioned, read, source } = change;
-  const principalId = principalOf(read?.by ?? watched.by);
+  const principalId = principalOf(read?.by ?? watched.by, keys);
   const versionId = stored && idOf(versioned, stored);
   const host = source?.address ?? "";
   return {
@@ -61,8 +64,9 @@ export function minioRecordOf(
   };
 }
 
-/** MinIO names a user without a prefix, and an anonymous client not at all. */
-function principalOf(author: string): string {
+/** MinIO names the root user by its access key, a user without a prefix, and an anonymous client not at all. */
+function principalOf(author: string, keys: Deployment["keys"]): string {
+  if (isRootAccount(author)) return keys.accessKeyOf(author) ?? author;
   return author === "anybody" ? "" : author.replace(/^user:/, "");
 }
 
