@@ -50,6 +50,14 @@ ldap:
   # MINIO_IDENTITY_LDAP_LOOKUP_BIND_PASSWORD.
   existingSecret: ""
 
+# The webhooks and queues that buckets may notify. See docs/reference/notifications.md.
+notifications:
+  # Each entry has a `url` as for --webhook or --queue, as in { index: { url: "kafka://store@kafka:9092/events" } }. Its
+  # `secretKey` names the entry of `existingSecret` that has the password or token.
+  targets: {}
+  # A Secret of yours. It is mounted at /notifications, also for the certificates that the URLs name.
+  existingSecret: ""
+
 # Each file has `copies` copies. A write waits for `write` of them, and a read for `read`, where 0 stands for a majority.
 # While all three are 0, a new release chooses its quorum once, and an existing one keeps the quorum that it has.
 quorum:

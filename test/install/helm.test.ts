@@ -203,6 +203,20 @@ describe.if(LONG)("the Helm chart", () => {
       expect(JSON.stringify(podIn(await render("ldap=null")))).not.toMatch(/ldap/i);
     });
 
+    test("gives gateways their webhooks and queues, and takes their secrets only from a Secret", async () => {
+      const podOf = async (values: string) => (await render(values)).find((one) => one?.kind === "Deployment").spec.template.spec;
+      const hook = "notifications.targets.hook.url=http://app/changed";
+      const queue = "notifications.targets.my-jobs.url=redis://cache/jobs,notifications.targets.my-jobs.secretKey=redis";
+      const { containers, volumes } = await podOf(`notifications.existingSecret=mine,${hook},${queue}`);
+      expect(containers[0].args).toEqual(["--webhook", "hook=http://app/changed", "--queue", "my-jobs=redis://cache/jobs"]);
+      expect(containers[0].env).toContainEqual({ name: "QDFS_QUEUE_SECRET_MY_JOBS_FILE", value: "/notifications/redis" });
+      expect(containers[0].volumeMounts).toContainEqual({ name: "notifications", mountPath: "/notifications" });
+      expect(volumes).toContainEqual({ name: "notifications", secret: { secretName: "mine" } });
+      await expect(render(queue)).rejects.toThrow("needs notifications.existingSecret");
+      await expect(render("notifications.targets.a.url=redis://me:secret@cache/a")).rejects.toThrow("values are not secret");
+      expect(JSON.stringify(await podOf("notifications=null"))).not.toMatch(/notifications|"args"/);
+    });
+
     test("writes an unquoted number in a grant as its digits, and refuses one that YAML rounds", async () => {
       const grantOf = async (flag: string, value: string) => {
         const values = `oidc.providers.ci.client-id=42,oidc.providers.ci.grants[0].value=${value}`;

@@ -7,6 +7,18 @@
 {{- if or (get (default dict $ldap.settings) "bind-password") (get (default dict $ldap.variables) "MINIO_IDENTITY_LDAP_LOOKUP_BIND_PASSWORD") }}
 {{- fail "put the directory's password into the entry \"password\" of the Secret ldap.existingSecret, because values are not secret" }}
 {{- end -}}
+{{- $notifications := default dict .Values.notifications -}}
+{{- $args := ternary (list) (list "--oidc" "/config/oidc.toml") (empty $oidc.providers) -}}
+{{- $secretFiles := dict -}}
+{{- range $target, $one := $notifications.targets -}}
+{{- if regexMatch "^[^/]*//[^/@]*:[^/@]*@" $one.url }}{{ fail (printf "put the password of the target %s into notifications.existingSecret, because values are not secret" $target) }}{{ end -}}
+{{- if and $one.secretKey (not $notifications.existingSecret) }}{{ fail (printf "the secretKey of the target %s needs notifications.existingSecret" $target) }}{{ end -}}
+{{- $isWebhook := regexMatch "(?i)^https?:" $one.url -}}
+{{- /* Kubernetes would replace $(NAME) in an argument, and reads $$ as $. */ -}}
+{{- $args = concat $args (list (ternary "--webhook" "--queue" $isWebhook) (printf "%s=%s" $target (replace "$" "$$" $one.url))) -}}
+{{- $variable := printf "%s_%s_FILE" (ternary "QDFS_WEBHOOK_TOKEN" "QDFS_QUEUE_SECRET" $isWebhook) (upper $target | replace "-" "_") -}}
+{{- with $one.secretKey }}{{ $_ := set $secretFiles $variable (printf "/notifications/%s" .) }}{{ end -}}
+{{- end -}}
 {{- $scheme := ternary "HTTP" "HTTPS" (empty $tls) -}}
 apiVersion: v1
 kind: Service
@@ -61,8 +73,8 @@ spec:
         - name: gateway
           {{- include "qdfs.container" . | nindent 10 }}
           command: [tini, -g, --, bash, /config/gateway.sh]
-          {{- if $oidc.providers }}
-          args: [--oidc, /config/oidc.toml]
+          {{- with $args }}
+          args: {{ toJson . }}
           {{- end }}
           env:
             # The container does not start until this entry exists. By then, so do the buckets and the S3 key.
@@ -85,6 +97,9 @@ spec:
             {{- if and $ldap.variables $ldap.existingSecret }}
             - name: MINIO_IDENTITY_LDAP_LOOKUP_BIND_PASSWORD
               valueFrom: { secretKeyRef: { name: {{ quote $ldap.existingSecret }}, key: password } }
+            {{- end }}
+            {{- range $variable, $file := $secretFiles }}
+            - { name: {{ quote $variable }}, value: {{ quote $file }} }
             {{- end }}
             {{- with .Values.gateway.env }}
             {{- toYaml . | nindent 12 }}
@@ -120,6 +135,9 @@ spec:
             {{- if $ldap.existingSecret }}
             - { name: ldap, mountPath: /ldap }
             {{- end }}
+            {{- if $notifications.existingSecret }}
+            - { name: notifications, mountPath: /notifications }
+            {{- end }}
       volumes:
         - { name: config, configMap: { name: {{ $name }}-config } }
         # Slow uploads keep their unfinished chunks here.
@@ -132,6 +150,9 @@ spec:
         {{- end }}
         {{- with $ldap.existingSecret }}
         - { name: ldap, secret: { secretName: {{ quote . }} } }
+        {{- end }}
+        {{- with $notifications.existingSecret }}
+        - { name: notifications, secret: { secretName: {{ quote . }} } }
         {{- end }}
 {{- if .Values.disruptionBudgets }}
 ---
