@@ -254,7 +254,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The webhook {{ $labels.webhook }} has not accepted a notification for {{ $value | humanizeDuration }}"
-          description: "The log of {{ $labels.instance }} says why. Notifications wait until the web server accepts them (docs/guides/buckets.md#notifications)."
+          description: "The log of {{ $labels.instance }} says why. Notifications wait until the web server or broker accepts them (docs/guides/buckets.md#notifications)."
       - alert: QdfsMirrorBehind
         # Every gateway of the copy reports the age, even if no mirror runs.
         expr: min by (bucket) (qdfs_mirror_age_seconds) > on (bucket) max by (bucket) (qdfs_mirror_age_limit_seconds)

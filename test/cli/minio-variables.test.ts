@@ -9,6 +9,7 @@ import { openDataDir } from "../../src/adapters/storage/data-dir.ts";
 import { distinctTargets } from "../../src/cli/flags/target-flags.ts";
 import { encryptionOfDirectory, encryptionOfDisks, minioKmsOf } from "../../src/cli/serve/minio-encryption.ts";
 import { minioSettingsOf } from "../../src/cli/serve/minio-settings.ts";
+import { minioTargetsOf } from "../../src/cli/serve/minio-targets.ts";
 import { parseXml } from "../../src/frontends/s3-protocol/parse-xml.ts";
 import { keptEncryption, keptRules } from "../../src/host/minio/bucket-services.ts";
 import { inspectDirectory } from "../../src/host/supervisor/machines/directories.ts";
@@ -98,4 +99,19 @@ test("the key encrypts new directories, and never counts for plain ones", async 
     const inspect = async () => [newDir(), path].map((one) => inspectDirectory(one, undefined));
     expect((await encryptionOfDisks(NO_FLAGS, kmsOf(1), inspect)).flags.encrypt).toBe(path !== plain);
   }
+});
+
+test("all problems of MinIO's targets are reported at once, and a disabled target has none", () => {
+  const { targets, problems } = minioTargetsOf({
+    MINIO_NOTIFY_WEBHOOK_ENABLE_GOOD: "on",
+    MINIO_NOTIFY_WEBHOOK_ENDPOINT_GOOD: ENDPOINT,
+    MINIO_NOTIFY_WEBHOOK_ENABLE_BAD: "on",
+    MINIO_NOTIFY_WEBHOOK_CLIENT_KEY_BAD: "key.pem",
+    MINIO_NOTIFY_NSQ_ENABLE: "on",
+    MINIO_NOTIFY_MYSQL_ENABLE: "off",
+    MINIO_NOTIFY_MYSQL_TABLE: "events",
+  });
+  expect(targets).toMatchObject([{ name: "GOOD", kind: "webhook" }]);
+  const variables = problems.map((problem) => problem.split(" ")[0].replace("MINIO_NOTIFY_", ""));
+  expect(variables).toEqual(["NSQ_ENABLE", "WEBHOOK_CLIENT_KEY_BAD", "WEBHOOK_ENDPOINT_BAD"]);
 });

@@ -75,7 +75,7 @@ tests:
           - exp_labels: { severity: warning, instance: g, webhook: index }
             exp_annotations:
               summary: "The webhook index has not accepted a notification for 20m 0s"
-              description: "The log of g says why. Notifications wait until the web server accepts them (docs/guides/buckets.md#notifications)."
+              description: "The log of g says why. Notifications wait until the web server or broker accepts them (docs/guides/buckets.md#notifications)."
       - alertname: QdfsFilesUnavailable
         eval_time: 2m
         exp_alerts:

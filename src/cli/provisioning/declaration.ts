@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { typedFolder } from "../../core/base/typed-path.ts";
-import { targetIn } from "../../core/bucket-settings/notification-rules.ts";
+import { targetIn, targetNameOf } from "../../core/bucket-settings/notification-rules.ts";
 import { brokenNameRule, isBucketName } from "../../frontends/buckets/bucket-name.ts";
 import { parseKeep, parseQuota } from "../../frontends/buckets/bucket-options.ts";
 import { isViewName, VIEW_NAME_RULE } from "../../frontends/buckets/view-name.ts";
@@ -19,6 +19,7 @@ import { CORS, corsRulesIn } from "../../frontends/s3/gateway/cors.ts";
 import { LIFECYCLE, rulesIn as lifecycleIn } from "../../frontends/s3/gateway/lifecycle.ts";
 import { type NewRule, NOTIFICATION, rulesIn as notificationsIn } from "../../frontends/s3/gateway/notification-rules.ts";
 import { OBJECT_LOCK, objectLockIn } from "../../frontends/s3/gateway/object-lock.ts";
+import { KINDS } from "../../frontends/s3/notifications/senders/kinds.ts";
 import type { XmlNode } from "../../frontends/s3-protocol/parse-xml.ts";
 import { timeIn } from "../../frontends/s3-protocol/values.ts";
 import type { XmlShape } from "../../frontends/s3-protocol/xml-shape.ts";
@@ -213,7 +214,9 @@ function bucketIn(fields: Fields, name: string, { targets, buckets }: Surroundin
 }
 
 function notificationRules({ children }: XmlNode, targets: Surroundings["targets"]): readonly NewRule[] {
-  return notificationsIn(children, targets ?? new Set(children.flatMap((rule) => targetIn(rule.textOf("Queue") ?? "") ?? [])));
+  const named = children.flatMap((rule) => targetIn(rule.textOf("Queue") ?? "") ?? []);
+  const ofKnownKinds = named.filter((id) => KINDS.some(({ name }) => name === targetNameOf(id).kind));
+  return notificationsIn(children, targets ?? new Set(ofKnownKinds));
 }
 
 function holderIn(fields: Fields): Partial<HolderValues> {

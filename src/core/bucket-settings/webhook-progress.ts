@@ -1,5 +1,6 @@
 /**
- * The stored progress of a webhook or a queue. Gateways write it (s3/notifications), and DataNodes read it before they purge (P60). Pure.
+ * The stored progress of a webhook or a queue. Gateways write it (s3/notifications), and DataNodes read it before they purge
+ * (P60). Pure.
  */
 import * as v from "valibot";
 import { withoutBookmarks } from "../cluster/map/position.ts";

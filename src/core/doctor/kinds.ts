@@ -132,8 +132,8 @@ export const FINDING_KINDS = {
   "invalid-bucket-name": "a top-level directory has no valid bucket name",
   "bucket-hides-view": "a directory has the name of a view, and hides the past of a bucket",
   "objects-left-out": "a bucket may still lack objects that the move from MinIO has left out",
-  "webhook-refuses": "a webhook refuses notifications",
-  "webhook-overdue": "notifications have waited for a webhook for a long time",
+  "webhook-refuses": "a webhook or a queue refuses notifications",
+  "webhook-overdue": "notifications have waited for a webhook or a queue for a long time",
   // Provisioning
   "provision-failed": "a server could not apply all of its provisioning file",
   "provision-older": "a server has skipped a part of its provisioning file, because a newer file has been applied",

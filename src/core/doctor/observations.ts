@@ -99,7 +99,7 @@ export interface WebhookRefusals {
   readonly webhook: string;
   readonly bucket: string;
   readonly count: number;
-  readonly objects: readonly { readonly key: string; readonly status: number }[];
+  readonly objects: readonly { readonly key: string; readonly status: number; readonly reason?: string | undefined }[];
 }
 
 /** The oldest change in a bucket that a webhook has not been notified of. */

@@ -6,7 +6,7 @@ import type { Observations, UnfinishedRestore } from "./observations.ts";
 
 export function pausedRuleFindings({ withPausedRules: buckets = [] }: Observations): readonly DoctorFinding[] {
   if (buckets.length === 0) return [];
-  const what = `lifecycle rules and notifications are paused in ${formatMany(buckets.length, "restored bucket")}, so nothing expires there and no webhook is called`;
+  const what = `lifecycle rules and notifications are paused in ${formatMany(buckets.length, "restored bucket")}, so nothing expires there and no notification is sent`;
   const fix = ["qdfs restore-backup --activate   # once this store is in use; objects that are due then expire"];
   return [finding("restored-rules-paused", "warning", what, { count: buckets.length, examples: buckets, fix })];
 }

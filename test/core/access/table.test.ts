@@ -82,7 +82,8 @@ describe("a session", () => {
   });
 
   test("lets gateways remember what webhooks know, and write nothing else", () => {
-    expect(whoMay(removal("webhook primary"))).toEqual(["writer", "admin", "gateway"]);
+    for (const register of ["webhook primary", "webhook primary:kafka"])
+      expect(whoMay(removal(register))).toEqual(["writer", "admin", "gateway"]);
     const gateway = caller("gateway", ["/photos"]);
     const read = (path: string): RequestBody => ({ read: { path, want: 0, version: 0 } });
     const allowed = [removal("webhook primary"), read("webhook primary"), removal("/photos/a"), read("/other")];

@@ -156,7 +156,7 @@ test("any put may be unfinished if the list of them is missing or has overflowed
 
 test("a change counts as delivered only if its webhook is known to have accepted it", async () => {
   const since = "a-1";
-  const isUndelivered = ({ objects = [], incomplete = "", end = since, clusterId = "own" }) => {
+  const isUndelivered = ({ objects = [], incomplete = "", end = since, clusterId = "own", target = "hook" }) => {
     const places = { b: { since, position: since, refused: { position: since, count: objects.length, objects } } };
     const supernode = {
       getMap: async () => ({ map: { clusterId } }),
@@ -164,16 +164,18 @@ test("a change counts as delivered only if its webhook is known to have accepted
       watch: async ({ after }) => ({ files: [], position: after || end }),
     };
     const coordinator = {
-      buckets: { require: async () => ({ notifications: [{ arn: arnOf("hook"), prefix: "", suffix: "", since }] }) },
+      buckets: { require: async () => ({ notifications: [{ arn: arnOf(target), prefix: "", suffix: "", since }] }) },
       settledHead: async () => headOf(versionOf(1)),
-      inlineBytes: async () => Buffer.from(JSON.stringify({ gateway: "", places })),
+      inlineBytes: async (register) =>
+        Buffer.from(JSON.stringify({ gateway: "", places: register === `webhook ${target}` ? places : {} })),
     };
     const maps = { map: { clusterId: "own" } };
     return new UndeliveredChanges({ coordinator, maps, supernodes: { call: (ask) => ask(supernode) } }).has("/b/f", 2);
   };
   const change = { writtenAtMs: 1, version: 2 };
   expect(await isUndelivered({})).toBe(false);
-  expect(await isUndelivered({ objects: [{ key: "f", status: 400, first: change, last: change }] })).toBe(true);
+  const objects = [{ key: "f", status: 400, first: change, last: change }];
+  for (const target of ["hook", "hook:kafka"]) expect(await isUndelivered({ objects, target })).toBe(true);
   expect(await codeFrom(isUndelivered({ incomplete: "dn-2 is down" }))).toBe("QUORUM_UNAVAILABLE");
   expect(await codeFrom(isUndelivered({ clusterId: "other" }))).toBe("WRONG_CLUSTER");
   expect(await codeFrom(isUndelivered({ end: "a-999999" }))).toBe("OVERLOADED");

@@ -1,6 +1,6 @@
 /**
- * Finds the changes that webhooks and queues have not accepted yet (P60). It reads the catalogue's log from each target's stored position,
- * as a gateway would that took over now. No clock is involved.
+ * Finds the changes that webhooks and queues have not accepted yet (P60). It reads the catalogue's log from each target's stored
+ * position, as a gateway would that took over now. No clock is involved.
  */
 import * as v from "valibot";
 import { QdfsError } from "../../../core/base/errors.ts";

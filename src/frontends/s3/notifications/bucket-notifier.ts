@@ -132,13 +132,16 @@ export class BucketNotifier {
     const key = change.path.slice(this.#bucket.length + 2);
     if (this.#refused.holdsBack(key, change)) return true;
     let refusals = 0;
+    let stored: FileVersion | undefined;
+    // Read it only once, so that the retries of an outage put no load on the cluster.
+    const readStored = async () => (stored ??= await storedVersionOf(this.#parts, change));
     const { runtime, target } = this.#parts;
     const between = (tries: number): Promise<void> =>
       backoff(runtime, RETRY_MS, RETRY_MS_MAX, AbortSignal.any([signal, target.recovery]))(tries);
     return await retry({ limit: NEVER_GIVE_UP, between }, async () => {
       if (signal.aborted) return false;
       try {
-        const refusal = await this.#send(key, change, () => storedVersionOf(this.#parts, change));
+        const refusal = await this.#send(key, change, readStored);
         if (refusal === undefined) return true;
         refusals += 1;
         if (refusals >= REFUSALS_MAX && this.#setAside(key, change, refusal)) return true;

@@ -6,8 +6,8 @@
  */
 
 /**
- * The runtime has at most 256 HTTP requests of a process under way, and queues the others. Slow receivers must not take them all from
- * the other webhooks and from sign-on. Above this total, each webhook's window admits only one request.
+ * The runtime has at most 256 HTTP requests of a process under way, and queues the others. Slow receivers must not take them all
+ * from the other webhooks and from sign-on. Above this total, each webhook's window admits only one request.
  */
 const PROCESS_IN_FLIGHT_MAX = 128;
 let processInFlight = 0;

@@ -1,0 +1,70 @@
+/** A bucket notifies a queue and a webhook of the same name, through a real gateway and cluster. */
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
+import { webhookFindings } from "../../../src/core/doctor/webhooks.ts";
+import { webhookRefusals } from "../../../src/frontends/doctor/webhook-refusals.ts";
+import { KINDS } from "../../../src/frontends/s3/notifications/senders/kinds.ts";
+import { LONG } from "../../support/long.ts";
+import { until } from "../../support/patience.ts";
+import { FakeQueue } from "./fake-queue.ts";
+import { Receiver, webhookAt } from "./receiver.ts";
+import { ServedS3 } from "./served.ts";
+
+const queue = new FakeQueue();
+let receiver: Receiver;
+let s3: ServedS3;
+
+function rulesFor(...targets: readonly string[]): string {
+  const events = "<Event>s3:ObjectCreated:*</Event><Event>s3:ObjectRemoved:*</Event>";
+  const rules = targets.map((one) => `<QueueConfiguration><Queue>arn:minio:sqs::${one}</Queue>${events}</QueueConfiguration>`);
+  return `<NotificationConfiguration>${rules.join("")}</NotificationConfiguration>`;
+}
+
+beforeAll(async () => {
+  KINDS.push(queue.kind);
+  receiver = new Receiver();
+  s3 = await ServedS3.start({ targets: [webhookAt("my-app", receiver.url), { name: "my-app", kind: "fake", settings: {} }] });
+  await s3.send("PUT", "/photos");
+  expect((await s3.send("PUT", "/photos?notification", rulesFor("my-app:webhook", "my-app:fake"))).status).toBe(200);
+});
+
+afterAll(async () => {
+  await s3[Symbol.asyncDispose]();
+  receiver[Symbol.dispose]();
+  KINDS.pop();
+  expect(queue.open).toBe(0);
+});
+
+test("a rule must name the kind that the target has", async () => {
+  const { xml } = await s3.send("PUT", "/photos?notification", rulesFor("my-app:kafka"));
+  expect(xml?.textOf("Message")).toContain("only arn:minio:sqs::my-app:webhook, arn:minio:sqs::my-app:fake.");
+});
+
+test("a queue that is down delays no webhook, and gets its events in order after a restart of the gateway", async () => {
+  queue.state = "down";
+  await s3.send("PUT", "/photos/a%20b", "1");
+  await s3.send("DELETE", "/photos/a%20b");
+  await until(() => receiver.told.length === 2 && queue.attempts.length > 0);
+  await s3.gateway.drain();
+  queue.state = "up";
+  s3.gateway = await s3.serve();
+  await s3.send("PUT", "/photos/c", "2");
+  await until(() => queue.accepted.length === 3 && receiver.told.length >= 3);
+  expect(receiver.events).toEqual(["Put a+b", "Delete a+b", "Put c"]);
+  const [put, deleted] = queue.accepted.filter(({ key }) => key === "photos/a b");
+  expect([put.eventName, deleted.eventName]).toEqual(["s3:ObjectCreated:Put", "s3:ObjectRemoved:Delete"]);
+  expect(JSON.parse(put.body)).toMatchObject({ Key: "photos/a b", Records: [{ eventSource: "minio:s3" }] });
+  const metrics = await (await fetch(`${s3.gateway.endpoint}/.metrics`)).text();
+  expect(metrics.match(/^qdfs_webhook_gaps_total\{.*\} 0$/gm)).toHaveLength(2);
+});
+
+test.if(LONG)("the doctor says why a queue refuses an object, and other objects are sent meanwhile", async () => {
+  queue.refusedKeys.add("photos/large");
+  for (const key of ["large", "small"]) await s3.send("PUT", `/photos/${key}`, "1");
+  const findings = async () => webhookFindings({ refusals: await webhookRefusals(s3.client, realRuntime("warn")) });
+  await until(async () => (await findings()).length > 0);
+  expect(JSON.stringify(await findings())).toMatch(/the queue my-app:fake refuses.*photos\/large: the message is too large/);
+  expect(queue.keys).toContain("photos/small");
+  queue.refusedKeys.clear();
+  await until(() => queue.keys.includes("photos/large"));
+});
