@@ -7,6 +7,7 @@ import { readSettings } from "../../frontends/s3/notifications/senders/setting-r
 import type { TargetOptions } from "../../frontends/s3/notifications/target.ts";
 import type { Environment } from "../../host/local/small-file.ts";
 import { nameProblemsOf, webhookTimeoutMs } from "../flags/target-flags.ts";
+import { isOff } from "./s3-access.ts";
 
 const ENABLE = /^MINIO_NOTIFY_([A-Z]+)_ENABLE(_.+)?$/;
 const ON = /^(on|true|t|1|enabled)$/i;
@@ -26,7 +27,16 @@ export function minioTargetsOf(env: Environment, onRead?: (variable: string) => 
     onRead?.(variable);
     return stripQuotes(env[variable] ?? "").trim();
   };
-  const enabled = Object.keys(env).filter((variable) => ENABLE.test(variable) && ON.test(read(variable)));
+  const enabled = Object.keys(env).filter((variable) => {
+    const [, minioName] = ENABLE.exec(variable) ?? [];
+    if (minioName === undefined) return false;
+    const text = stripQuotes(env[variable] ?? "").trim();
+    const isDisabled = text === "" || isOff(text);
+    // As in MinIO, any other word enables nothing. It stays unread, so that the start names it.
+    if (!isDisabled && !ON.test(text) && KINDS.some((kind) => kind.minioName === minioName)) return false;
+    onRead?.(variable);
+    return !isDisabled;
+  });
   if (enabled.length === 0) return { targets: [], problems: [] };
   const all = enabled.sort().map((variable) => targetOf(variable, read));
   const targets = all.flatMap((one) => one.targets);
