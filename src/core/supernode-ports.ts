@@ -146,8 +146,11 @@ export interface CatalogueLog {
   readonly id: string;
   /** The last sequence number that was assigned, at least 1. So 0 is before everything. */
   readonly sequence: number;
-  /** Whoever has read the log up to here has seen every deletion of a file that is no longer listed. */
-  readonly erased: number;
+  /**
+   * By top-level directory (`topOf`): whoever has read the log up to there has seen every deletion of a file in it that is no
+   * longer listed. The entry with an empty key comes from an older catalogue, and holds for all directories.
+   */
+  readonly erased: ReadonlyMap<Path, number>;
 }
 
 export interface ListedChange {

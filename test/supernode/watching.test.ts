@@ -212,3 +212,17 @@ test("whatever is listed, erased, read and read again, every version is told, or
     examples: [[deletedTwice]],
   });
 });
+
+test("a gap is reported to the watchers of the directory in which a file was erased, and to no others", async () => {
+  const [runtime, store] = [new FakeRuntime(), new MemoryCatalogueStore()];
+  const bookmarks = { isAlone: true, atEnd: () => [] };
+  const watching = new WatchService({ runtime, store, bookmarks, catalogue: { watch: () => () => {} } });
+  const ask = (prefix: string, after: string) => runtime.until(watching.watch({ prefix, after }), 2 * WATCH_WAIT_MS);
+  const { position } = await ask("/", "");
+  const file = { path: "/projects/a/new", ballot: ballot(5, 1), version: 1, tombstone: true, writtenAtMs: 1 };
+  store.apply({ files: [file], erased: [{ ...file, wasDeleted: true }] });
+  const withGap: string[] = [];
+  for (const prefix of ["/", "/projects", "/projects/a", "/photos", "/project"])
+    if ((await ask(prefix, position)).gap !== "") withGap.push(prefix);
+  expect(withGap).toEqual(["/", "/projects", "/projects/a"]);
+});

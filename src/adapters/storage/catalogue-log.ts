@@ -9,7 +9,8 @@
  * and the catalogue lists the newest head (I11). The numbers of the versions have no gaps (I3). So whatever head is listed next,
  * all versions above the last one that was listed are new, and the reader knows which of them are no longer kept.
  */
-import { isInternalName, isMarker } from "../../core/base/register-name.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { isInternalName, isMarker, topOf } from "../../core/base/register-name.ts";
 import { compareBallots } from "../../core/register/ballot.ts";
 import type { CatalogueFile, CatalogueLog, ErasedFile, ListedFile } from "../../core/supernode-ports.ts";
 
@@ -41,7 +42,10 @@ export interface LoggedFile {
 }
 
 /** The log as a transaction changes it. */
-export type LogDraft = { -readonly [Field in keyof CatalogueLog]: CatalogueLog[Field] };
+export interface LogDraft extends CatalogueLog {
+  sequence: number;
+  readonly erased: Map<Path, number>;
+}
 
 /** Notes that `file` is listed instead of `before`, and returns its steps. */
 export function noteListed(log: LogDraft, before: LoggedFile | undefined, file: ListedFile): Steps | undefined {
@@ -59,7 +63,8 @@ export function noteErased(log: LogDraft, { file, steps }: LoggedFile, { ballot,
   if (steps === undefined) return;
   const isUnseen = wasDeleted === true && !(file.tombstone && compareBallots(file.ballot, ballot) === 0);
   if (isUnseen) log.sequence += 1;
-  log.erased = Math.max(log.erased, isUnseen ? log.sequence : sequenceOf(steps));
+  const top = topOf(file.path);
+  log.erased.set(top, Math.max(log.erased.get(top) ?? 0, isUnseen ? log.sequence : sequenceOf(steps)));
 }
 
 /** The sequence number of the file's entry in the log; 0 if it has none. */

@@ -14,7 +14,9 @@
  */
 
 import { QdfsError } from "../../core/base/errors.ts";
-import { checkedDirectory, isAtOrBelow } from "../../core/base/register-name.ts";
+import type { Path } from "../../core/base/ids.ts";
+import { ROOT } from "../../core/base/path.ts";
+import { checkedDirectory, isAtOrBelow, markerOf, topOf } from "../../core/base/register-name.ts";
 import {
   bookmarkAt,
   caughtUp,
@@ -25,7 +27,7 @@ import {
 } from "../../core/cluster/map/position.ts";
 import { WATCH_WAIT_MS } from "../../core/limits.ts";
 import type { Cancel, Runtime } from "../../core/ports.ts";
-import type { CatalogueFile, CatalogueStore, ListedChange } from "../../core/supernode-ports.ts";
+import type { CatalogueFile, CatalogueLog, CatalogueStore, ListedChange } from "../../core/supernode-ports.ts";
 import type { WatchedFile, WatchReply, WatchRequest } from "../../core/wire/generated/messages.ts";
 import { Kind } from "../../core/wire/generated/messages.ts";
 import type { Bookmarks } from "./bookmarks.ts";
@@ -101,7 +103,8 @@ export class WatchService {
       const log = this.#store.log;
       if (place.log !== log.id) return this.#takeOver(place);
       if (place.sequence > log.sequence) return nothing(this.#start(), REBUILT);
-      if (log.erased > Math.max(place.sequence, place.told)) return nothing({ ...place, told: log.sequence }, ERASED);
+      if (erasedAtOrBelow(log, directory) > Math.max(place.sequence, place.told))
+        return nothing({ ...place, told: log.sequence }, ERASED);
       const page = this.#read(place);
       const isEnd = page.changes.length < this.#pageMax;
       const next = isEnd
@@ -185,6 +188,12 @@ export class WatchService {
     cancel();
     unwatch();
   }
+}
+
+/** A watcher of this path that is before the returned sequence number may have missed a deletion. */
+function erasedAtOrBelow({ erased }: CatalogueLog, path: Path): number {
+  const tops = path === ROOT ? [...erased.keys()] : ["", topOf(markerOf(path)), topOf(path)];
+  return tops.reduce((latest, top) => Math.max(latest, erased.get(top) ?? 0), 0);
 }
 
 /** Describes a changed file for a watcher at this position. `next` is the position at which the watcher resumes. */

@@ -5,7 +5,7 @@
  */
 import type { Path } from "../../core/base/ids.ts";
 import { ROOT } from "../../core/base/path.ts";
-import { isInternalName, markerOf } from "../../core/base/register-name.ts";
+import { isInternalName, markerOf, topOf } from "../../core/base/register-name.ts";
 import type { Clock } from "../../core/ports.ts";
 import type { CatalogueStore } from "../../core/supernode-ports.ts";
 
@@ -45,9 +45,4 @@ export class WholePast {
   #timeOf(key: string): number {
     return this.unstored.get(key) ?? this.#store.wholeSince().get(key) ?? 0;
   }
-}
-
-/** The marker of the top-level directory, or the root for a file that is directly in it. */
-function topOf(name: Path): Path {
-  return name.slice(0, Math.max(name.indexOf("/", 1), 0) + 1);
 }

@@ -208,17 +208,25 @@ export function catalogueStoreConformance(name: string, open: () => OpenedStore<
         store.apply({ files: [fileOf("/a", 2, { tombstone: true })] });
         const deleted = store.log.sequence;
         store.apply({ files: [fileOf("/c", 1)] });
-        expect(store.log.erased).toBe(0);
+        expect(store.log.erased).toEqual(new Map());
         store.apply({ files: [], erased: [{ path: "/a", ballot: fileOf("/a", 2).ballot, wasDeleted: true }] });
-        expect(store.log).toMatchObject({ sequence: deleted + 1, erased: deleted });
+        expect(store.log).toMatchObject({ sequence: deleted + 1, erased: new Map([["/", deleted]]) });
         // The deletion was never listed, so nobody can have seen it.
         store.apply({ files: [], erased: [{ path: "/b", ballot: fileOf("/b", 3).ballot, wasDeleted: true }] });
-        expect(store.log).toMatchObject({ sequence: deleted + 2, erased: deleted + 2 });
+        expect(store.log).toMatchObject({ sequence: deleted + 2, erased: new Map([["/", deleted + 2]]) });
         // The versions of a file that was erased begin at 1 again.
         store.apply({ files: [fileOf("/c", 2, { tombstone: true })] });
         const before = store.log.sequence;
         store.apply({ files: [fileOf("/c", 9, { version: 2 })] });
         expect(store.changes(before, before, 9).map(({ first }) => first)).toEqual([1]);
+      }));
+
+    test("the log has the erasures of each top-level directory, also after a restart", () =>
+      using(open, ({ store, reopen }) => {
+        store.apply({ files: [fileOf("/a/x/1", 1, { tombstone: true }), fileOf("/b/1", 1)] });
+        const { sequence } = store.log;
+        store.apply({ files: [], erased: [{ path: "/a/x/1", ballot: fileOf("/a/x/1", 1).ballot, wasDeleted: true }] });
+        expect((reopen?.() ?? store).log.erased).toEqual(new Map([["/a/", sequence - 1]]));
       }));
 
     test("a restart continues the log far above all numbers that a power loss may have undone, and a rebuild begins another one", () =>

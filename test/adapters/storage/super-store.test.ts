@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { existsSync, writeFileSync } from "node:fs";
+import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { KEY_BYTES, SealingKey } from "../../../src/adapters/storage/files/sealing-key.ts";
 import {
@@ -8,6 +8,7 @@ import {
   MemoryMapStore,
 } from "../../../src/adapters/storage/memory/memory-super-store.ts";
 import { Database } from "../../../src/adapters/storage/sqlite/sqlite.ts";
+import { TableSums } from "../../../src/adapters/storage/sqlite/table-sums.ts";
 import { CATALOGUE_MIGRATIONS } from "../../../src/adapters/storage/supernode/catalogue-schema.ts";
 import { SqliteCatalogueStore } from "../../../src/adapters/storage/supernode/catalogue-store.ts";
 import { SqliteEventStore } from "../../../src/adapters/storage/supernode/event-store.ts";
@@ -149,5 +150,19 @@ test("a sole operation does not count for another head of its file", () => {
   older.close();
   const { entries } = reopen().names({ prefix: "/", delimiter: "", after: "", limit: 9, deleted: true, soleOperations: true });
   expect(entries.map(({ soleOperation }) => soleOperation)).toEqual(["of /a", undefined]);
+  dispose();
+});
+
+test("a catalogue of format 7 keeps its log, and its erasures count for all directories", () => {
+  const { store, path, reopen, dispose } = onDisk((file) => SqliteCatalogueStore.open(file));
+  store.close();
+  rmSync(path);
+  const older = Database.open(path, { synchronous: "NORMAL", pageBytes: 4096, migrations: CATALOGUE_MIGRATIONS.slice(0, 7) });
+  older.transaction(() => {
+    older.prepare("INSERT INTO log VALUES ('0123456789abcdef', 9, 5)").run();
+    new TableSums(older).update("log");
+  }, 0);
+  older.close();
+  expect(reopen().log).toMatchObject({ id: "0123456789abcdef", erased: new Map([["", 5]]) });
   dispose();
 });

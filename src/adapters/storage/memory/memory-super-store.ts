@@ -93,7 +93,7 @@ export class MemoryCatalogueStore implements CatalogueStore {
 
   /** `logId`: hex digits. The catalogues of one cluster need different ones, as real ones have. */
   constructor(logId = "0") {
-    this.#log = { id: logId, sequence: 1, erased: 0 };
+    this.#log = { id: logId, sequence: 1, erased: new Map() };
   }
 
   /** A snapshot of this catalogue, which later changes do not affect. */
@@ -110,7 +110,7 @@ export class MemoryCatalogueStore implements CatalogueStore {
     for (const [marker, atUs] of this.#changedAtUs) copy.#changedAtUs.set(marker, atUs);
     for (const [top, atMs] of this.#wholeSince) copy.#wholeSince.set(top, atMs);
     for (const marker of this.#directories) copy.#directories.add(marker);
-    copy.#log = { ...this.#log };
+    copy.#log = structuredClone(this.#log);
     return copy;
   }
 
@@ -246,7 +246,7 @@ export class MemoryCatalogueStore implements CatalogueStore {
     this.#changedAtUs.clear();
     this.#wholeSince.clear();
     this.#directories.clear();
-    this.#log = { id: sha256(Buffer.from(this.#log.id)).slice(-16), sequence: 1, erased: 0 };
+    this.#log = { id: sha256(Buffer.from(this.#log.id)).slice(-16), sequence: 1, erased: new Map() };
   }
 
   maintain(): void {}

@@ -1,5 +1,5 @@
 /**
- * The format of a SuperNode's catalogue.db (format 7). The catalogue can be rebuilt from the DataNodes' change
+ * The format of a SuperNode's catalogue.db (format 8). The catalogue can be rebuilt from the DataNodes' change
  * logs, so it may be deleted while the SuperNode is down.
  *
  *   files             one row per file and directory marker (base/register-name.ts), in byte order of path; deleted ones
@@ -22,7 +22,8 @@
  *   totals            partition INTEGER PRIMARY KEY, files, size, stored
  *   cursors           disk TEXT PRIMARY KEY, sequence INTEGER
  *   heard             disk TEXT PRIMARY KEY, run TEXT, commits INTEGER: what the disk has last reported about itself (P34)
- *   log               one row: id TEXT, sequence, erased, as CatalogueLog in supernode-ports.ts
+ *   log               one row: id TEXT, sequence, as CatalogueLog in supernode-ports.ts
+ *   erasures          directory TEXT PRIMARY KEY, sequence INTEGER: the entries of `CatalogueLog.erased`
  *   directory_times   marker TEXT PRIMARY KEY, changed INTEGER: when the directory's entries last changed (directory-times.ts)
  *   sole_operations   sequence INTEGER PRIMARY KEY, configuration, counter, node, written, operation: `soleOperation` of the file
  *                     with this sequence number. With that key, new rows are appended
@@ -113,6 +114,13 @@ export const CATALOGUE_MIGRATIONS = [
     written INTEGER NOT NULL,
     operation TEXT NOT NULL
   ) STRICT;
+  `,
+  // Rewriting the row of `log` deletes its checksum, which covers the dropped column.
+  `
+  CREATE TABLE erasures (directory TEXT PRIMARY KEY, sequence INTEGER NOT NULL) STRICT, WITHOUT ROWID;
+  INSERT INTO erasures SELECT '', erased FROM log WHERE erased > 0;
+  UPDATE log SET erased = 0;
+  ALTER TABLE log DROP COLUMN erased;
   `,
 ];
 
@@ -329,12 +337,22 @@ export function catalogueStatements(database: Database) {
     putCursor: prepare<[]>("INSERT OR REPLACE INTO cursors VALUES (?, ?)"),
     heard: prepare<[disk: string, run: string, commits: number]>("SELECT disk, run, commits FROM heard"),
     putHeard: prepare<[]>("INSERT OR REPLACE INTO heard VALUES (?, ?, ?)"),
-    log: prepare<[id: string, sequence: number, erased: number]>("SELECT * FROM log"),
-    putLog: prepare<[]>("INSERT OR REPLACE INTO log VALUES (?, ?, ?)"),
+    log: prepare<[id: string, sequence: number]>("SELECT * FROM log"),
+    putLog: prepare<[]>("INSERT OR REPLACE INTO log VALUES (?, ?)"),
+    erasures: prepare<[directory: string, sequence: number]>("SELECT * FROM erasures"),
+    putErasure: prepare<[]>("INSERT OR REPLACE INTO erasures VALUES (?, ?)"),
     wholeSince: prepare<[directory: string, since: number]>("SELECT * FROM whole_since"),
     putWholeSince: prepare<[]>("INSERT OR REPLACE INTO whole_since VALUES (?, ?)"),
-    clear: ["files", "whole_since", "directories", "directory_times", "sole_operations", "totals", "cursors", "log"].map(
-      (table) => prepare<[]>(`DELETE FROM ${table}`),
-    ),
+    clear: [
+      "files",
+      "whole_since",
+      "directories",
+      "directory_times",
+      "sole_operations",
+      "totals",
+      "cursors",
+      "log",
+      "erasures",
+    ].map((table) => prepare<[]>(`DELETE FROM ${table}`)),
   };
 }

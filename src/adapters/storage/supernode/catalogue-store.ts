@@ -85,7 +85,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
   #check: CatalogueCheck | undefined;
   /** True if opening has checked the whole catalogue, and has found no rows that still need checksums. */
   readonly wasChecked: boolean;
-  #log: CatalogueLog;
+  #log: LogDraft;
   /** True once the jump in sequence numbers that this process made at its start (SEQUENCE_LEAP) is on stable storage. */
   #hasLeapt = false;
   /**
@@ -116,7 +116,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
       this.#database.prepare("PRAGMA cell_size_check = ON").run();
       this.#wipe = new DatabaseWipe(this.#database, key, wiped);
       this.#sums = new TableSums(this.#database);
-      for (const table of ["cursors", "heard", "log", "whole_since"]) this.#sums.verify(table);
+      for (const table of ["cursors", "heard", "log", "erasures", "whole_since"]) this.#sums.verify(table);
       this.#sql = this.#database.reading(() => catalogueStatements(this.#database));
       this.#totals = this.#database.reading(() => this.#readTotals());
       this.#cursors = this.#database.reading(() => this.#readCursors());
@@ -166,7 +166,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
     this.#forgetPages();
     const counts = new Counts();
     const changes = new DirectoryChanges();
-    const log = { ...this.#log };
+    const log = { ...this.#log, ...(writes.erased?.length && { erased: new Map(this.#log.erased) }) };
     const logBytes = (3 + 3 * writes.files.length + 3 * (writes.erased?.length ?? 0)) * this.#database.pageBytes;
     try {
       this.#database.transaction(() => {
@@ -174,10 +174,7 @@ export class SqliteCatalogueStore implements CatalogueStore {
         for (const gone of writes.erased ?? []) this.#erase(gone, counts, log, changes);
         this.#writeCounts(counts, changes);
         this.#writeTimes(changes);
-        if (log.sequence > this.#log.sequence || log.erased > this.#log.erased) {
-          this.#sql.putLog.run(log.id, log.sequence, log.erased);
-          this.#sums.update("log");
-        }
+        this.#writeLog(log);
         for (const { diskId, sequence } of writes.cursors ?? []) this.#sql.putCursor.run(diskId, sequence);
         for (const [diskId, { run, commits }] of writes.heard ?? []) this.#sql.putHeard.run(diskId, run, commits);
         for (const [top, atMs] of writes.wholeSince ?? []) this.#sql.putWholeSince.run(top, atMs);
@@ -201,6 +198,17 @@ export class SqliteCatalogueStore implements CatalogueStore {
     if (!isFirst) return;
     this.#database.syncNow();
     this.#hasLeapt = true;
+  }
+
+  #writeLog({ id, sequence, erased }: CatalogueLog): void {
+    const before = this.#log;
+    if (sequence > before.sequence) {
+      this.#sql.putLog.run(id, sequence);
+      this.#sums.update("log");
+    }
+    const raised = erased === before.erased ? [] : [...erased].filter(([top, at]) => at !== before.erased.get(top));
+    for (const [top, at] of raised) this.#sql.putErasure.run(top, at);
+    if (raised.length > 0) this.#sums.update("erasures");
   }
 
   get log(): CatalogueLog {
@@ -362,11 +370,12 @@ export class SqliteCatalogueStore implements CatalogueStore {
     return new Map(rows.map(([disk, sequence]) => [disk, storedCount(sequence, "cursor", this.#database.path)]));
   }
 
-  #readLog(): CatalogueLog {
+  #readLog(): LogDraft {
     const [row] = this.#sql.log.rows();
     if (row === undefined) return newLog();
-    const [id, sequence, erased] = row;
-    for (const count of [sequence, erased]) storedCount(count, "log", this.#database.path);
+    const [id, sequence] = row;
+    const erased = new Map(this.#sql.erasures.rows());
+    for (const count of [sequence, ...erased.values()]) storedCount(count, "log", this.#database.path);
     return { id, sequence: sequence + SEQUENCE_LEAP, erased };
   }
 
@@ -492,8 +501,8 @@ function cached<Page extends CataloguePage | FoundNames>(pages: PageCache<Page>,
   return page;
 }
 
-function newLog(): CatalogueLog {
-  return { id: randomBytes(8).toString("hex"), sequence: 1, erased: 0 };
+function newLog(): LogDraft {
+  return { id: randomBytes(8).toString("hex"), sequence: 1, erased: new Map() };
 }
 
 /** @throws QdfsError DATA_DIR_UNUSABLE if the row is damaged */
