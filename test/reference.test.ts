@@ -88,7 +88,7 @@ test("every variable that the source names is in the reference, or belongs to a 
 });
 
 test("the reference has no variable that the source does not name", () => {
-  const stems = DESCRIBED_VARIABLES.map((name) => name.replace(/_FILE$/, "").replace(/(?<=TOKEN_)NAME$/, ""));
+  const stems = DESCRIBED_VARIABLES.map((name) => name.replace(/_FILE$/, "").replace(/(?<=TOKEN_|SECRET_)NAME$/, ""));
   expect(stems.filter((stem) => !sources.some(({ text }) => text.includes(stem)))).toEqual([]);
 });
 

@@ -43,7 +43,7 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     "MINIO_ROOT_USER_FILE MINIO_ROOT_PASSWORD_FILE MINIO_ACCESS_KEY_FILE MINIO_SECRET_KEY_FILE": "files that hold the root key",
     "MINIO_KMS_SECRET_KEY MINIO_KMS_SECRET_KEY_FILE": "[encrypts a new cluster](migration.md#the-encryption-key)",
     MINIO_KMS_AUTO_ENCRYPTION: "`on` makes `aws:kms` the default, and needs an encrypted cluster",
-    "MINIO_NOTIFY_KIND_ENABLE MINIO_NOTIFY_KIND_SETTING": "define a [webhook or a queue](notifications.md#minios-variables)",
+    MINIO_NOTIFY_KIND_SETTING: "defines a [webhook or a queue](notifications.md#minios-variables)",
     MINIO_IDENTITY_OPENID_CONFIG_URL:
       "defines an [OpenID Connect provider](../internals/access-behaviour.md#minios-variables-for-single-sign-on)",
     MINIO_IDENTITY_LDAP_SERVER_ADDR:
