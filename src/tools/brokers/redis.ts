@@ -28,9 +28,9 @@ export async function startRedis(directory: string, certificate?: Certificate): 
   });
   await server.start();
   let taken = 0;
-  const address = tls ? `rediss://127.0.0.1:${tls.port}` : `127.0.0.1:${port}`;
+  const address = `127.0.0.1:${tls?.port ?? port}`;
   return {
-    settings: { ADDRESS: address, PASSWORD: BROKER_PASSWORD, KEY: LIST, FORMAT: "access" },
+    settings: { ADDRESS: address, PASSWORD: BROKER_PASSWORD, KEY: LIST, FORMAT: "access", ...(tls && { TLS: "on" }) },
     ask: (command, ...args) => client.send(command, args),
     async take() {
       const messages = await client.lrange(LIST, taken, -1);

@@ -3,6 +3,7 @@ import { capacity } from "./capacity.ts";
 import { cluster } from "./cluster.ts";
 import { container } from "./container.ts";
 import { hdd } from "./disks.ts";
+import { events } from "./events.ts";
 import { clients, encrypted, expiry, metadata, parts, tls } from "./features.ts";
 import { idle } from "./idle.ts";
 import { fourDisks, layouts } from "./layouts.ts";
@@ -20,6 +21,7 @@ export const SECTIONS: ReadonlyMap<string, Section> = new Map<string, Section>(
     tls,
     parts,
     metadata,
+    events,
     expiry,
     clients,
     layouts,
