@@ -39,14 +39,8 @@ export async function startPostgres(directory: string, certificate?: Certificate
     copyFileSync(certificate.keyFile, join(data, "server.key"));
     give(join(data, "server.key"));
   }
-  const sql = new SQL({
-    hostname: "127.0.0.1",
-    port,
-    username: "store",
-    password: BROKER_PASSWORD,
-    database: "postgres",
-    max: 1,
-  });
+  const account = { username: "store", password: BROKER_PASSWORD, database: "postgres" };
+  const sql = new SQL(`postgres://127.0.0.1:${port}?sslmode=disable`, { ...account, max: 1 });
   // A serial column gives the rows an order. The other two are those that MinIO creates.
   const table = "CREATE TABLE IF NOT EXISTS events (event_time timestamptz NOT NULL, event_data jsonb, id bigserial PRIMARY KEY)";
   const server = new ServerProcess({

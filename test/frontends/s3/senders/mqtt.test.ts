@@ -61,11 +61,18 @@ describe.if(hasBroker(BROKER))("MQTT", () => {
     expect(await outcomeOf(MQTT, { ...broker.settings, PASSWORD: "wrong" })).toMatch(/^failed: .*Not authorized/);
   });
 
-  test.each(["max_packet_size", "message_size_limit"])("only a message above %s is refused", async (limit) => {
-    await using broker = await startMosquitto(newDir(), undefined, `${limit} 2000`);
+  test("only a message above the broker's Maximum Packet Size is refused", async () => {
+    await using broker = await startMosquitto(newDir(), undefined, "max_packet_size 2000");
     await using sender = await open(MQTT, broker.settings);
     const outcomes = await Promise.all([1_000, 3_000, 1_000].map(largeMessage).map(sender.send));
     expect(outcomes).toEqual([undefined, { reason: "the message is too large" }, undefined]);
+  });
+
+  // Mosquitto also closes the connection, so only a message that is retried on its own is sure to get this answer.
+  test("a message above a limit that Mosquitto does not announce is refused, too", async () => {
+    await using broker = await startMosquitto(newDir(), undefined, "message_size_limit 2000");
+    expect(await outcomeOf(MQTT, broker.settings, largeMessage(3_000))).toBe("the message is too large");
+    expect(await outcomeOf(MQTT, broker.settings, largeMessage(1_000))).toBe("accepted");
   });
 
   test("TLS verifies the server, also for a WebSocket, and the library's variables show no password", async () => {

@@ -105,12 +105,15 @@ export const MQTT: TargetKind<MqttSettings> = {
 
 async function signIn(settings: MqttSettings, protocolVersion: 4 | 5, { signal, timeoutMs }: SenderContext): Promise<Session> {
   const mqtt = await import("mqtt");
+  // Mosquitto refuses a message above its `message_size_limit` with a code that the standard does not allow in that packet.
+  // The parser would end the connection, and that message would block the target for ever.
+  (await import("mqtt-packet/constants.js")).default.MQTT5_PUBACK_PUBREC_CODES[PACKET_TOO_LARGE] = "Packet too large";
   signal.throwIfAborted();
   const { url, username, password } = settings;
   const options: IClientOptions = {
     protocolVersion,
-    // The variable DEBUG makes the library log the strings that it sends, but not the buffers.
     ...(username !== "" && { username }),
+    // The variable DEBUG makes the library log the strings that it sends, but not the buffers.
     ...(password !== "" && { password: Buffer.from(password) }),
     log: () => {},
     // Every broker must accept 23 letters and digits.
