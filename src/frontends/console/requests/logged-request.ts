@@ -1,4 +1,4 @@
-/** Makes the record of a request to the web console, for the access log and the audit log. */
+/** Makes the record of a request to the web console, for the logs and their listeners. */
 
 import type { Runtime } from "../../../core/ports.ts";
 import type { RequestLog } from "../../s3/log/request-log.ts";
@@ -36,7 +36,16 @@ export async function runLogged<Answer extends Response | undefined>(
   // A refused document may be anything that was in the clipboard.
   if (status >= 400) record.value = describe(request).value;
   if (status < 400) record.receivedBytes = lengthOf(request);
-  const write = (): void => log.write(record, startMs);
+  const firstByteMs = runtime.clock.monotonicMs() - startMs;
+  const write = (): void => {
+    log.write(record, startMs);
+    if (!log.hasListeners) return;
+    const target = request.url.replace(/^\w+:\/\/[^/]*/, "");
+    // The files of the page say nothing about the store.
+    if (!target.startsWith("/api/")) return;
+    const [rawHeaders, responseHeaders] = [[...request.headers].flat(), Object.fromEntries(headers)];
+    log.announce(record, startMs, { target, httpVersion: "1.1", rawHeaders, responseHeaders, firstByteMs });
+  };
   if (request.method !== "HEAD") {
     if (headers.has("content-length") && !isStreamed(response)) record.sentBytes = lengthOf(response);
     else if (response.body !== null)

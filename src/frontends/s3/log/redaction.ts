@@ -28,14 +28,13 @@ const HARMLESS: ReadonlySet<string> = new Set(
   x-amz-tagging-directive x-amz-trailer x-amz-user-agent x-amz-version-id x-minio-force-delete x-qdfs-guarantee
 
   continuation-token delimiter encoding-type events fetch-owner key-marker list-type marker max-buckets max-keys max-parts
-  max-uploads metadata part-number-marker partnumber prefix start-after suffix upload-id-marker uploadid version-id-marker
+  max-uploads metadata part-number-marker partnumber prefix response-cache-control response-expires start-after suffix upload-id-marker uploadid version-id-marker
   versionid x-id
 
   accesskey action all bucket durationseconds err group isgroup listtype name path policyname status threshold user userorgroup
   users version`.split(/\s+/),
 );
-const HARMLESS_FAMILY =
-  /^(?:access-control-|sec-fetch-|response-(?:content-|cache-control$|expires$)|x-amz-(?:checksum-|copy-source-if-|grant-|object-lock-))/;
+const HARMLESS_FAMILY = /^(?:access-control|sec-fetch|response-content|x-amz-(?:checksum|copy-source-if|grant|object-lock))-/;
 const URL_NAMES: readonly string[] = ["referer", "location", "x-amz-website-redirect-location"];
 /** A client that encodes a presigned URL once too often sends its query as a part of the key, or of another parameter. */
 const MISPLACED_QUERY =

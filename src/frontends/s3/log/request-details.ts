@@ -3,7 +3,7 @@
  * it may be sent to other processes and shown as it is.
  */
 
-import { userNameIn } from "../../../core/cluster/user-authors.ts";
+import { isUserAuthor, userNameIn } from "../../../core/cluster/user-authors.ts";
 import { minioName } from "./minio-names.ts";
 import { cleanErrorBody, cleanPairs, cleanText, type Pairs, pairsOf } from "./redaction.ts";
 import type { RequestRecord, Subject } from "./request-record.ts";
@@ -40,6 +40,8 @@ export interface RequestDetails extends Readonly<Subject> {
   readonly parentKey?: string | undefined;
   /** The authenticated user, or the name of the S3 key. Undefined: the request is anonymous, or its signature was refused. */
   readonly user?: string | undefined;
+  /** The user to whom a service account or a session belongs. For a session of an S3 key, that key. */
+  readonly parentUser?: string | undefined;
   readonly displayName?: string | undefined;
   /** What an administrative call is about, and what it has changed. */
   readonly target?: string | undefined;
@@ -68,6 +70,7 @@ export function detailsOfRequest(record: RequestRecord, exchange: Exchange, endM
   const { api, method, requestId, accessKey, parentKey, who, displayName, status, receivedBytes, sentBytes } = record;
   const [path = "", ...query] = exchange.target.split("?");
   const headers = (pairs: Pairs): Pairs => cleanPairs(pairs, accessKey).map(([name, value]) => [goSpelling(name), value]);
+  const user = who && userNameIn(who);
   const denied = record.objects?.find(({ reason }) => reason !== undefined) ?? record;
   return {
     ...cleanSubject({ ...record, reason: denied.reason, statement: denied.statement }),
@@ -81,7 +84,8 @@ export function detailsOfRequest(record: RequestRecord, exchange: Exchange, endM
     client: cleanText(record.client),
     accessKey,
     parentKey,
-    user: who && userNameIn(who),
+    user,
+    parentUser: isUserAuthor(who ?? "") && user !== accessKey ? user : parentKey,
     displayName,
     target: cleanOptional(record.target),
     changes: cleanOptional(record.changes),
@@ -121,5 +125,6 @@ function cleanOptional(text: string | undefined): string | undefined {
 }
 
 function goSpelling(name: string): string {
+  if (name.toLowerCase() === "etag") return "ETag";
   return name.startsWith("*") ? name : name.toLowerCase().replace(/(?:^|-)[a-z]/g, (start) => start.toUpperCase());
 }

@@ -116,9 +116,9 @@ export function outcomeOf(thrown: unknown, api: RequestRecord["api"]): Outcome {
   return DENIALS.includes(code) ? { error, reason: withoutPolicyValues(message), statement } : { error };
 }
 
-/** The refusal of a form upload quotes a condition of its policy, whose value may be a session token or a customer's key. */
+/** The refusal of a form upload quotes a condition of its policy, whose value may be a session token or another secret. */
 export function withoutPolicyValues(message: string): string {
-  return message.replace(/^(Invalid according to Policy: .*?(?:token|customer-key|signature)[\w-]*"?).*/is, "$1 …");
+  return message.replace(/(Policy Condition failed: \["[\w-]+","\$(?!(?:key|bucket|acl|content-type)")[^"]*").*/s, "$1,…]");
 }
 
 /** The names of an object's tags. Their values are the user's data, which must not outlive the object in a log. */
