@@ -191,6 +191,8 @@ export const CHUNK_STRAGGLE_MS = 1_000;
 export const CONTROL_CALL_MS = 5_000;
 /** If there is nothing new, a watch is answered after this long, well within CONTROL_CALL_MS. */
 export const WATCH_WAIT_MS = 2_500;
+/** A SuperNode holds back its answer to the report of a gateway for at most this long, well within HTTP_IDLE_MS. */
+export const REPORT_WAIT_MS = 50_000;
 /** If the catalogue of one of several SuperNodes is older than this, callers turn to another. */
 export const CATALOGUE_BEHIND_MS = 10_000;
 /** Erasures kept in a change log. A reader that is further behind misses the older ones. */

@@ -18,13 +18,17 @@ import type { Caller, Handlers, Log, Runtime } from "../core/ports.ts";
 import { type AnswerOf, forEachCall, type RequestOf, SUPERNODE_CALLS, type SuperNodeCall } from "../core/wire/calls.ts";
 import type { ClusterMap, ForwardReply, ForwardRequest, Launch, ListReply } from "../core/wire/generated/messages.ts";
 import { answerForwarded, type ForwardGate, forwardCall } from "./forwarding.ts";
+import { refuseAnonymous } from "./membership/accounts.ts";
 import type { LastSeenAccounts } from "./membership/last-seen.ts";
 import type { GatewayPorts } from "./monitoring/gateway-ports.ts";
+import { TraceRelay } from "./monitoring/trace-relay.ts";
 import { Tickets } from "./tickets.ts";
 import { statusWithoutNames, withoutNames } from "./without-names.ts";
 
 /** The calls that a SuperNode answers once it serves. The front answers the others itself. */
-export const SERVED_CALLS = SUPERNODE_CALLS.filter((name) => name !== "audit" && name !== "forward" && name !== "reportPorts");
+export const SERVED_CALLS = SUPERNODE_CALLS.filter(
+  (name) => name !== "audit" && name !== "forward" && name !== "reportPorts" && name !== "feedTrace" && name !== "readTrace",
+);
 export type ServedCall = (typeof SERVED_CALLS)[number];
 
 /** The interface of a SuperNode that has finished starting. */
@@ -89,6 +93,7 @@ export interface FrontParts {
 }
 
 export class SuperNodeFront {
+  readonly traces: TraceRelay;
   readonly #diskId: string | undefined;
   readonly #launch: Launch | undefined;
   readonly #gate: ForwardGate | undefined;
@@ -117,17 +122,29 @@ export class SuperNodeFront {
           this.#route(name, request, caller),
     ),
     audit: (request, caller) => pageOf(this.#audit, request, caller),
-    reportPorts: async ({ ports }, { address, grant }) => {
-      if (this.#gate === undefined || grant?.role === "gateway") this.#gatewayPorts?.note(ports, address);
-      return {};
+    reportPorts: async (request, { address, grant }) => {
+      if (this.#gate === undefined || grant?.role === "gateway") this.#gatewayPorts?.note(request.ports, address);
+      return await this.traces.report(request);
+    },
+    feedTrace: async (request) => this.traces.feed(request),
+    readTrace: async ({ filter, isLast }, caller) => {
+      refuseAnonymous(this.#served().map, caller);
+      if (isLast) {
+        this.traces.end(filter.id);
+        return { requests: [], count: 0, isNew: false, heard: [], awaited: [], silent: [] };
+      }
+      const reply = await this.traces.read(filter);
+      if (reply.isNew) caller.note?.({ what: "trace requests", outcome: "done" });
+      return reply;
     },
     forward: (request) => answerForwarded(request, SERVED_CALLS, this.#gate, (...call) => this.#handle(...call)),
   };
 
   constructor(
-    { log, rest }: Pick<Runtime, "log" | "rest">,
+    { log, rest, clock, timers }: Pick<Runtime, "log" | "rest" | "clock" | "timers">,
     { diskId, launch, audit, gate, lastSeen, gatewayPorts }: FrontParts = {},
   ) {
+    this.traces = new TraceRelay({ clock, timers });
     this.#rest = rest;
     this.#diskId = diskId;
     this.#launch = launch;

@@ -38,6 +38,7 @@ import { STRIPE_UNIT_TEST_BUGS } from "./planted-stripe-bugs.ts";
 import { SYNC_UNIT_TEST_BUGS } from "./planted-sync-bugs.ts";
 import { TAKEOVER_BUGS } from "./planted-takeover-bugs.ts";
 import { THIN_BUGS } from "./planted-thin-bugs.ts";
+import { TRACE_BUGS } from "./planted-trace-bugs.ts";
 import { TREE_GUARD_BUGS } from "./planted-tree-bugs.ts";
 import { UPGRADE_UNIT_TEST_BUGS } from "./planted-upgrade-bugs.ts";
 import { UPKEEP_BUGS } from "./planted-upkeep-bugs.ts";
@@ -581,6 +582,7 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...CLAIM_UNIT_TEST_BUGS,
   ...SIGN_ON_UNIT_TEST_BUGS,
   ...LDAP_BUGS,
+  ...TRACE_BUGS,
   ...CACHE_UNIT_TEST_BUGS,
   ...LOCK_UNIT_TEST_BUGS,
   ...PAST_UNIT_TEST_BUGS,

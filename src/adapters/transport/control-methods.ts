@@ -11,6 +11,7 @@ import {
   storeLevelOf,
   tooOldError,
 } from "../../core/cluster/levels/store-level.ts";
+import { CONTROL_CALL_MS } from "../../core/limits.ts";
 import type { Caller, Credentials, Handlers } from "../../core/ports.ts";
 import {
   type AnswerOf,
@@ -106,15 +107,16 @@ export function servedMethods(api: ControlApi, ownLevel: number = STORE_LEVEL): 
  * with the caller's credentials, and is undefined in a cluster without authentication.
  */
 export function calledApi(
-  call: (path: string, request: Buffer) => Promise<Uint8Array>,
+  call: (path: string, request: Buffer, limitMs: number) => Promise<Uint8Array>,
   checkMap?: Credentials["checkMap"],
 ): Api<CallName> {
   const stubs = forEachCall(CALL_NAMES, <Name extends CallName>(name: Name) => {
     const path = pathOf(name);
     const { request, answer } = codecsOf(name);
-    const { mapIn, paging } = CONTROL_CALLS[name];
+    const { mapIn, paging, waitMs } = CONTROL_CALLS[name];
     const ask = async (message: RequestOf<Name>): Promise<AnswerOf<Name>> => {
-      const reply = answer.decode(await call(path, request.encode(message ?? {})));
+      const limitMs = CONTROL_CALL_MS + (waitMs?.(message) ?? 0);
+      const reply = answer.decode(await call(path, request.encode(message ?? {}), limitMs));
       const map = mapIn?.(reply);
       if (map) {
         checkMap?.(map);

@@ -253,6 +253,12 @@ export const VERBS: readonly Verb[] = [
     load: async () => (await import("../commands/monitoring/events.ts")).EventsCommand,
   },
   {
+    name: "trace",
+    category: "Monitoring",
+    summary: "show S3 requests as they happen, and why they are denied",
+    load: async () => (await import("../commands/monitoring/trace.ts")).TraceCommand,
+  },
+  {
     name: "explain",
     category: "Monitoring",
     summary: "show how a get or put of a file works, step by step",

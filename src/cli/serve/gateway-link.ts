@@ -46,7 +46,7 @@ export const SILENT_PINGS_MAX = 6;
 /** News that apply until later ones with the same key replace them. Undefined for a passing event. */
 export function lastingKeyOf(message: Message): string | undefined {
   if (message.kind === "listening") return `listening ${message.gateway}`;
-  return message.kind === "certificate" ? message.kind : undefined;
+  return message.kind === "certificate" || message.kind === "traces" ? message.kind : undefined;
 }
 
 export class GatewayLink {

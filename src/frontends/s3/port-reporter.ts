@@ -1,7 +1,7 @@
 /** Reports the ports of a gateway, the validity of their certificate, its providers and its directory to a SuperNode. */
 
-import type { Client } from "../../client/client.ts";
 import { messageOf } from "../../core/base/errors.ts";
+import { REPORT_WAIT_MS } from "../../core/limits.ts";
 import type { Cancel, Runtime } from "../../core/ports.ts";
 import type { GatewayPort, ProviderReport } from "../../core/wire/generated/messages.ts";
 import { missingDirectoryReport } from "../iam/ldap/missing-report.ts";
@@ -9,12 +9,13 @@ import type { DirectoryWatch } from "../iam/ldap/watch.ts";
 import { providerReports } from "../iam/oidc/provider-reports.ts";
 import type { SingleSignOn } from "../iam/oidc/single-sign-on.ts";
 import type { Validity } from "./certificate-metrics.ts";
+import type { SuperNodeLink } from "./supernode-link.ts";
 
-/** SuperNodes keep the reports only in memory, so they are repeated. */
-const REPORT_MS = 60_000;
+/** SuperNodes keep the reports only in memory, so they are repeated. Each one replaces the last before that is answered. */
+const REPORT_MS = REPORT_WAIT_MS - 2_000;
 
 export class PortReporter {
-  readonly #client: Client;
+  readonly #link: SuperNodeLink;
   readonly #runtime: Runtime;
   readonly #ports: readonly GatewayPort[];
   readonly #sso: SingleSignOn;
@@ -23,10 +24,16 @@ export class PortReporter {
   #missingDirectory: ProviderReport | undefined;
   #isStopped = false;
 
-  constructor(client: Client, runtime: Runtime, ports: readonly GatewayPort[], sso: SingleSignOn, directory?: DirectoryWatch) {
+  constructor(
+    link: SuperNodeLink,
+    runtime: Runtime,
+    ports: readonly GatewayPort[],
+    sso: SingleSignOn,
+    directory?: DirectoryWatch,
+  ) {
     this.#directory = directory;
     this.#sso = sso;
-    this.#client = client;
+    this.#link = link;
     this.#runtime = runtime;
     this.#ports = ports;
   }
@@ -39,7 +46,7 @@ export class PortReporter {
     providerReports(this.#sso)
       .then((providers) => [this.#directory?.report() ?? this.#missingDirectory ?? [], providers].flat())
       .then((providers) =>
-        this.#client.reportPorts(this.#ports.map((port) => ({ ...port, ...validity, ...(!port.console && { providers }) }))),
+        this.#link.report(this.#ports.map((port) => ({ ...port, ...validity, ...(!port.console && { providers }) }))),
       )
       .then(() => this.#noteMissingDirectory(validity))
       .catch((error: unknown) => log.debug("the gateway's ports were not reported", { why: messageOf(error) }));

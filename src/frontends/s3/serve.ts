@@ -5,6 +5,7 @@
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { createServer as createSecureServer, type Server as SecureServer } from "node:https";
+import { hostname } from "node:os";
 import { localChunkFiles } from "../../adapters/same-machine/own-files.ts";
 import { residentReader } from "../../adapters/same-machine/page-cache-read.ts";
 import { zeroCopySource } from "../../adapters/same-machine/zero-copy-pipes.ts";
@@ -29,7 +30,7 @@ import { tokenIn } from "../../core/access/token.ts";
 import { parseAddressRange } from "../../core/base/address-range.ts";
 import { withTimeout } from "../../core/base/concurrency/timeout.ts";
 import { assert, isOperatingFailure, QdfsError, systemCode } from "../../core/base/errors.ts";
-import { formatAddress } from "../../core/base/units.ts";
+import { formatAddress, isLoopback } from "../../core/base/units.ts";
 import { targetId } from "../../core/bucket-settings/notification-rules.ts";
 import { hostOf, isWildcard } from "../../core/cluster/map/hosts.ts";
 import { DRAIN_MS, S3_SOLE_REPLICA_MS } from "../../core/limits.ts";
@@ -42,6 +43,7 @@ import type { LdapConfig } from "../iam/ldap/config.ts";
 import { DirectoryWatch } from "../iam/ldap/watch.ts";
 import type { ProviderConfig } from "../iam/oidc/config.ts";
 import { AdminApi } from "./admin/admin-api.ts";
+import type { TraceCall } from "./admin/trace.ts";
 import { BackupMetrics } from "./backup-metrics.ts";
 import { BucketMetrics } from "./bucket-metrics.ts";
 import { GatewayCache } from "./cache.ts";
@@ -70,6 +72,8 @@ import { requestMemory } from "./request-memory.ts";
 import { gatewayCountMetrics, RequestMeter } from "./request-meter.ts";
 import { respond } from "./respond.ts";
 import { answerServiceRoute, type ServiceRoutes } from "./service-routes.ts";
+import { SuperNodeLink } from "./supernode-link.ts";
+import { TraceFeed } from "./trace/feed.ts";
 import { currentTraceparent } from "./tracing.ts";
 
 interface CacheOptions {
@@ -232,6 +236,7 @@ interface AssembledGateway extends Resources {
   readonly formats: TargetFormats;
   readonly readNotifier: ReadNotifier;
   readonly requestLog: RequestLog;
+  readonly stopping: AbortController;
 }
 
 async function assembleGateway(options: S3Options, resources: Resources): Promise<AssembledGateway> {
@@ -261,12 +266,14 @@ async function assembleGateway(options: S3Options, resources: Resources): Promis
   const isTrustedProxy = (address: string): boolean => proxies.some((isInside) => isInside?.(address));
   const { corsOrigins, guessesFormTypes } = options;
   const web = { domain, corsOrigins, guessesFormTypes, isTrustedProxy, isSecure: tls !== undefined };
+  const stopping = new AbortController();
+  const openTrace: TraceCall["open"] = (filter) => client.gateways.trace(filter);
   const adminFor: GatewayParts["adminFor"] = (callers, owners, runtime) =>
-    new AdminApi({ callers, owners, runtime, siblings, targets: names });
+    new AdminApi({ callers, owners, runtime, siblings, targets: names, openTrace, stopping: stopping.signal });
   const audit = isSecure ? client.auditSender(Number.parseInt(runtime.random.hex(4), 16)) : undefined;
   const requestLog = new RequestLog(runtime, { access, audit });
   const gateway = new Gateway({ requestLog, adminFor, ...common, ...web, keys, configuredRegion, targets: names, siblings });
-  return { ...resources, gateway, keys, newestKey: newest, sources, formats, readNotifier, requestLog };
+  return { ...resources, stopping, gateway, keys, newestKey: newest, sources, formats, readNotifier, requestLog };
 }
 
 /** The HTTP server of a gateway, and the background work that runs while it listens. */
@@ -278,6 +285,8 @@ class S3Listener {
     this.#options.noZeroCopy ? undefined : zeroCopySource(this.#options.siblings?.count),
   );
   readonly #responses = new OpenResponses();
+  readonly #feed: TraceFeed;
+  #link: SuperNodeLink | undefined;
   #reporter: PortReporter | undefined;
   #directory: DirectoryWatch | undefined;
   readonly #mirrors: MirrorMetrics;
@@ -320,6 +329,12 @@ class S3Listener {
       address: () => formatAddress(options.machine ?? (isWildcard(options.host) ? "127.0.0.1" : options.host), this.#port),
       own: () => this.#portMetrics(),
     });
+    this.#feed = new TraceFeed({
+      timers: runtime.timers,
+      log: parts.requestLog,
+      process: options.siblings?.number ?? 1,
+      send: (superNode, request) => client.gateways.at(superNode).feedTrace(request),
+    });
     this.#routes = { options, gateway, health, clusterMetrics };
     const limits = connectionLimits();
     const onRequest = (request: IncomingMessage, response: ServerResponse) => this.#answer(request, response, () => {});
@@ -344,11 +359,11 @@ class S3Listener {
     if (isFirstOnPort(this.#options)) {
       this.#startNotifiers();
       this.#watchCertificate();
-      const { client, gateway } = this.#parts;
-      const { sso, ldap } = gateway.callers;
+      this.#link = this.#startLink();
+      const { sso, ldap } = this.#parts.gateway.callers;
       this.#directory = ldap && new DirectoryWatch(ldap, () => this.#reporter?.report(this.#validity));
       this.#directory?.start();
-      this.#reporter = new PortReporter(client, runtime, portsOf({ ...this.#options, port }), sso, this.#directory);
+      this.#reporter = new PortReporter(this.#link, runtime, portsOf({ ...this.#options, port }), sso, this.#directory);
       this.#reporter.report(this.#validity);
     }
     this.#stopRefreshingKeys = this.#parts.keys.keepFresh(runtime.timers);
@@ -360,6 +375,7 @@ class S3Listener {
     const { gateway, readNotifier, requestLog } = this.#parts;
     this.#responses.drain();
     gateway.drain();
+    this.#parts.stopping.abort();
     this.#loop?.stop();
     this.#guard?.stop();
     this.#directory?.stop();
@@ -373,6 +389,8 @@ class S3Listener {
     this.#server.closeAllConnections();
     readNotifier.close();
     await requestLog.flush();
+    await this.#feed.close();
+    await this.#link?.stop();
     await closeResources(this.#parts);
   }
 
@@ -402,10 +420,26 @@ class S3Listener {
   #hear(news: News): void {
     const { requestLog, sources, gateway } = this.#parts;
     if (news.kind === "certificate") this.#useCertificate(news.certificate);
+    else if (news.kind === "traces") this.#feed.follow(news.target);
     else if (news.kind === "accessLog") requestLog.append(news.lines);
     else if (news.kind === "source") sources?.add(news.operation, news.source);
     else if (news.kind === "traffic") this.#meter.buckets.merge(news.buckets, this.#options.runtime.clock.monotonicMs());
     else gateway.hear(news);
+  }
+
+  #startLink(): SuperNodeLink {
+    const { host, machine, siblings, runtime } = this.#options;
+    const name = formatAddress(machine ?? (isWildcard(host) || isLoopback(host) ? hostname() : host), this.#port);
+    this.#feed.collect(name);
+    return new SuperNodeLink({
+      runtime,
+      calls: this.#parts.client.gateways,
+      gateway: { id: runtime.random.hex(16), name, processes: siblings?.count ?? 1 },
+      onTraces: (target) => {
+        this.#feed.follow(target);
+        void siblings?.tell({ kind: "traces", target });
+      },
+    });
   }
 
   #startNotifiers(): void {

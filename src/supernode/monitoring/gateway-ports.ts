@@ -1,6 +1,6 @@
 /**
  * The ports of the S3 gateways and web consoles, so that `qdfs doctor` can check their HTTPS, and `qdfs share` finds a gateway.
- * Gateways are not members of the cluster. They report their ports every minute.
+ * Gateways are not members of the cluster. They report their ports at least once a minute.
  */
 
 import { withoutMapping } from "../../core/base/units.ts";

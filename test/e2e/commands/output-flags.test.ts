@@ -93,6 +93,7 @@ const SERVES = "it runs until it is stopped, and the tests that start it read it
 const OTHERS = {
   cat: "its output is the content of a file",
   watch: "it runs until it is stopped",
+  trace: "it runs until it is stopped",
   import: "it needs another S3 service",
   share: "it needs a gateway",
   admit: "it needs a DataNode that waits for admission",

@@ -1,6 +1,5 @@
 /** The control plane over a MemoryNetwork. Every call is still encoded and decoded. */
 import { QdfsError } from "../../../core/base/errors.ts";
-import { CONTROL_CALL_MS } from "../../../core/limits.ts";
 import type { ControlConnection, ControlDialer, Runtime } from "../../../core/ports.ts";
 import { type ControlApi, calledApi, type ServedMethod, servedMethods } from "../control-methods.ts";
 import { exchange } from "./exchange.ts";
@@ -28,7 +27,7 @@ export class MemoryControlDialer implements ControlDialer {
   }
 
   connect(address: string): ControlConnection {
-    return { ...calledApi((path, request) => this.#call(address, path, request), this.#network.checkMap), close: () => {} };
+    return { ...calledApi((...call) => this.#call(address, ...call), this.#network.checkMap), close: () => {} };
   }
 
   isListening(address: string, timeoutMs: number): Promise<boolean> {
@@ -36,11 +35,11 @@ export class MemoryControlDialer implements ControlDialer {
     return new Promise((resolve) => this.#runtime.timers.after(timeoutMs, () => resolve(false)));
   }
 
-  #call(address: string, path: string, request: Buffer): Promise<Uint8Array> {
+  #call(address: string, path: string, request: Buffer, limitMs: number): Promise<Uint8Array> {
     return exchange(this.#network, this.#runtime, {
       from: this.#from,
       to: address,
-      limitMs: CONTROL_CALL_MS,
+      limitMs,
       service: (services) => services.control,
       run: async (api, { server, caller }) => {
         const method = methodsOf(api, server).get(path);

@@ -3487,11 +3487,15 @@ function writeExportedSecret(w: DirectWriter, m: Message): void {
   if (m.secretKey != null) w.uint32(18).string(m.secretKey);
 }
 function readReportPortsRequest(r: StrictReader, outer: number): Message {
-  const m: Message = { ports: [] };
+  const m: Message = { ports: [], gateway: null, waits: false, isTraced: false, isLast: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 10: m.ports.push(readGatewayPort(r, r.enter())); break;
+      case 18: m.gateway = m.gateway == null && !r.merges ? readReportingGateway(r, r.enter()) : r.merged(tag, m.gateway, readReportingGateway); break;
+      case 24: m.waits = r.bool(); break;
+      case 32: m.isTraced = r.bool(); break;
+      case 40: m.isLast = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -3500,19 +3504,172 @@ function readReportPortsRequest(r: StrictReader, outer: number): Message {
 }
 function writeReportPortsRequest(w: DirectWriter, m: Message): void {
   if (m.ports != null) for (const value of m.ports) { w.uint32(10).fork(); writeGatewayPort(w, value); w.ldelim(); }
+  if (m.gateway != null) { w.uint32(18).fork(); writeReportingGateway(w, m.gateway); w.ldelim(); }
+  if (m.waits != null) w.uint32(24).bool(m.waits);
+  if (m.isTraced != null) w.uint32(32).bool(m.isTraced);
+  if (m.isLast != null) w.uint32(40).bool(m.isLast);
 }
 function readReportPortsReply(r: StrictReader, outer: number): Message {
-  const m: Message = {  };
+  const m: Message = { isTraced: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
+      case 8: m.isTraced = r.bool(); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
   return m;
 }
-function writeReportPortsReply(_w: DirectWriter, _m: Message): void {}
+function writeReportPortsReply(w: DirectWriter, m: Message): void {
+  if (m.isTraced != null) w.uint32(8).bool(m.isTraced);
+}
+function readReportingGateway(r: StrictReader, outer: number): Message {
+  const m: Message = { id: "", name: "", processes: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.id = r.string(); break;
+      case 18: m.name = r.string(); break;
+      case 24: m.processes = r.uint32(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeReportingGateway(w: DirectWriter, m: Message): void {
+  if (m.id != null) w.uint32(10).string(m.id);
+  if (m.name != null) w.uint32(18).string(m.name);
+  if (m.processes != null) w.uint32(24).uint32(m.processes);
+}
+function readTraceFilter(r: StrictReader, outer: number): Message {
+  const m: Message = { id: "", user: "", bucket: "", statuses: [], durationMsMin: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.id = r.string(); break;
+      case 18: m.user = r.string(); break;
+      case 26: m.bucket = r.string(); break;
+      case 34: m.statuses.push(r.string()); break;
+      case 41: m.durationMsMin = r.double(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeTraceFilter(w: DirectWriter, m: Message): void {
+  if (m.id != null) w.uint32(10).string(m.id);
+  if (m.user != null) w.uint32(18).string(m.user);
+  if (m.bucket != null) w.uint32(26).string(m.bucket);
+  if (m.statuses != null) for (const value of m.statuses) w.uint32(34).string(value);
+  if (m.durationMsMin != null) w.uint32(41).double(m.durationMsMin);
+}
+function readTracedRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { callers: [], buckets: [], status: 0, durationMs: 0, details: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.callers.push(r.string()); break;
+      case 18: m.buckets.push(r.string()); break;
+      case 24: m.status = r.uint32(); break;
+      case 33: m.durationMs = r.double(); break;
+      case 42: m.details = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeTracedRequest(w: DirectWriter, m: Message): void {
+  if (m.callers != null) for (const value of m.callers) w.uint32(10).string(value);
+  if (m.buckets != null) for (const value of m.buckets) w.uint32(18).string(value);
+  if (m.status != null) w.uint32(24).uint32(m.status);
+  if (m.durationMs != null) w.uint32(33).double(m.durationMs);
+  if (m.details != null) w.uint32(42).string(m.details);
+}
+function readFeedTraceRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { gateway: "", process: 0, traces: [], requests: [], dropped: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.gateway = r.string(); break;
+      case 16: m.process = r.uint32(); break;
+      case 26: m.traces.push(r.string()); break;
+      case 34: m.requests.push(readTracedRequest(r, r.enter())); break;
+      case 40: m.dropped = r.uint64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeFeedTraceRequest(w: DirectWriter, m: Message): void {
+  if (m.gateway != null) w.uint32(10).string(m.gateway);
+  if (m.process != null) w.uint32(16).uint32(m.process);
+  if (m.traces != null) for (const value of m.traces) w.uint32(26).string(value);
+  if (m.requests != null) for (const value of m.requests) { w.uint32(34).fork(); writeTracedRequest(w, value); w.ldelim(); }
+  if (m.dropped != null) w.uint32(40).uint64(m.dropped);
+}
+function readFeedTraceReply(r: StrictReader, outer: number): Message {
+  const m: Message = { filters: [] };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.filters.push(readTraceFilter(r, r.enter())); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeFeedTraceReply(w: DirectWriter, m: Message): void {
+  if (m.filters != null) for (const value of m.filters) { w.uint32(10).fork(); writeTraceFilter(w, value); w.ldelim(); }
+}
+function readReadTraceRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { filter: null, isLast: false };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.filter = m.filter == null && !r.merges ? readTraceFilter(r, r.enter()) : r.merged(tag, m.filter, readTraceFilter); break;
+      case 16: m.isLast = r.bool(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  if (m.filter === null) throw new MayBeInPieces("missing required 'filter'");
+  return m;
+}
+function writeReadTraceRequest(w: DirectWriter, m: Message): void {
+  { w.uint32(10).fork(); writeTraceFilter(w, m.filter); w.ldelim(); }
+  if (m.isLast != null) w.uint32(16).bool(m.isLast);
+}
+function readReadTraceReply(r: StrictReader, outer: number): Message {
+  const m: Message = { requests: [], count: 0, isNew: false, heard: [], awaited: [], silent: [] };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.requests.push(readTracedRequest(r, r.enter())); break;
+      case 16: m.count = r.uint64(); break;
+      case 24: m.isNew = r.bool(); break;
+      case 34: m.heard.push(r.string()); break;
+      case 42: m.awaited.push(r.string()); break;
+      case 50: m.silent.push(r.string()); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeReadTraceReply(w: DirectWriter, m: Message): void {
+  if (m.requests != null) for (const value of m.requests) { w.uint32(10).fork(); writeTracedRequest(w, value); w.ldelim(); }
+  if (m.count != null) w.uint32(16).uint64(m.count);
+  if (m.isNew != null) w.uint32(24).bool(m.isNew);
+  if (m.heard != null) for (const value of m.heard) w.uint32(34).string(value);
+  if (m.awaited != null) for (const value of m.awaited) w.uint32(42).string(value);
+  if (m.silent != null) for (const value of m.silent) w.uint32(50).string(value);
+}
 function readSigningKeysReply(r: StrictReader, outer: number): Message {
   const m: Message = { entries: [], tag: "" };
   while (r.pos < r.len) {
@@ -6658,6 +6815,13 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   ExportedSecret: { read: readExportedSecret, write: writeExportedSecret },
   ReportPortsRequest: { read: readReportPortsRequest, write: writeReportPortsRequest },
   ReportPortsReply: { read: readReportPortsReply, write: writeReportPortsReply },
+  ReportingGateway: { read: readReportingGateway, write: writeReportingGateway },
+  TraceFilter: { read: readTraceFilter, write: writeTraceFilter },
+  TracedRequest: { read: readTracedRequest, write: writeTracedRequest },
+  FeedTraceRequest: { read: readFeedTraceRequest, write: writeFeedTraceRequest },
+  FeedTraceReply: { read: readFeedTraceReply, write: writeFeedTraceReply },
+  ReadTraceRequest: { read: readReadTraceRequest, write: writeReadTraceRequest },
+  ReadTraceReply: { read: readReadTraceReply, write: writeReadTraceReply },
   SigningKeysReply: { read: readSigningKeysReply, write: writeSigningKeysReply },
   SigningKey: { read: readSigningKey, write: writeSigningKey },
   DayKey: { read: readDayKey, write: writeDayKey },

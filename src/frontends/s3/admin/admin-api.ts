@@ -8,7 +8,8 @@ import { userAuthor } from "../../../core/cluster/user-authors.ts";
 import type { Runtime } from "../../../core/ports.ts";
 import type { Callers } from "../../iam/callers.ts";
 import type { Arrival, CallerContext } from "../../iam/condition-values.ts";
-import { isManager, LOCKS_OUT, mayManageOwnServiceAccounts } from "../../iam/managing.ts";
+import { USER_RECHECK_MS } from "../../iam/known-users.ts";
+import { isManager, LOCKS_OUT, mayManageOwnServiceAccounts, mayTrace } from "../../iam/managing.ts";
 import type { ClusterAccess, Owners } from "../../iam/owners.ts";
 import type { Signer } from "../../iam/sessions.ts";
 import { UserDirectory } from "../../iam/user-directory.ts";
@@ -20,6 +21,7 @@ import { payloadOf } from "../../s3-protocol/payload.ts";
 import { readAll } from "../../s3-protocol/piece-reader.ts";
 import type { S3Request } from "../../s3-protocol/request.ts";
 import { asS3Error, S3Error } from "../../s3-protocol/s3-error.ts";
+import type { VerifiedSignature } from "../../s3-protocol/secrets.ts";
 import { ALGORITHM, verifySignatureNow } from "../../s3-protocol/signature.ts";
 import type { S3Response } from "../gateway/call.ts";
 import type { AdminEndpoint } from "../gateway/gateway.ts";
@@ -29,6 +31,7 @@ import { type AdminCall, notManager, type Route } from "./admin-call.ts";
 import { AdminError, adminRefusal, asAdminError } from "./admin-error.ts";
 import { ROUTES, routeOf } from "./routes.ts";
 import { openBody, sealBody } from "./sealed-body.ts";
+import { answerTrace, type TraceCall } from "./trace.ts";
 
 const PATH = /^\/minio\/admin\/v(\d+)\/(.*)$/;
 /** The versions of the API that clients try. */
@@ -48,6 +51,9 @@ interface Parts {
   readonly owners: Owners;
   readonly runtime: Runtime;
   readonly siblings?: Siblings | undefined;
+  readonly openTrace: TraceCall["open"];
+  /** Fires when the gateway stops, and so ends the traces. */
+  readonly stopping: AbortSignal;
 }
 
 type SignedContext = CallerContext & { readonly signer: Signer };
@@ -71,7 +77,8 @@ export class AdminApi implements AdminEndpoint {
     if (version === undefined || !authorization.startsWith(ALGORITHM)) return false;
     if (WITHOUT_REGION.test(authorization)) return true;
     if (bucket !== "minio") return false;
-    const mayBeCall = (method !== "GET" && method !== "HEAD" && CALL_NAME.test(name)) || ROUTES.has(`${method} ${name}`);
+    const mayBeCall =
+      (method !== "GET" && method !== "HEAD" && CALL_NAME.test(name)) || ROUTES.has(`${method} ${name}`) || name === "trace";
     if (mayBeCall && CLIENT_VERSIONS.includes(version)) return true;
     // The cache is not enough, because the bucket may have been created a moment ago.
     return await this.#parts.owners.gateway.buckets.requireCurrent(bucket).then(
@@ -99,6 +106,7 @@ export class AdminApi implements AdminEndpoint {
     recordSigner(record, signer);
     if (signed === undefined || signer === undefined) throw notManager();
     onAccepted?.();
+    if (request.method === "GET" && name === "trace") return await this.#trace(request, signed, arrival);
     const route = routeOf(request.method, name);
     const context = { ...arrival, signer, nowMs };
     const role = roleOf(context, route);
@@ -130,6 +138,17 @@ export class AdminApi implements AdminEndpoint {
     } finally {
       this.#sealedCalls -= slots;
     }
+  }
+
+  async #trace({ query }: S3Request, signed: VerifiedSignature, arrival: Arrival): Promise<S3Response> {
+    const { callers, runtime, openTrace, stopping } = this.#parts;
+    const requireRight = async (): Promise<void> => {
+      const signer = await callers.signerOf(signed, USER_RECHECK_MS);
+      if (!mayTrace({ ...arrival, signer, nowMs: signingTimeMs(runtime.clock) }))
+        throw new S3Error("AccessDenied", "To trace requests, you need the key of a user who is allowed admin:ServerTrace.");
+    };
+    await requireRight();
+    return await answerTrace({ query, open: openTrace, requireRight, stopping, nowMs: () => runtime.clock.wallMs() });
   }
 
   refusal(

@@ -22,7 +22,6 @@ export const ALTERNATIVES: readonly (readonly [names: RegExp, command: string])[
   [/^accountinfo/, "qdfs du"],
   [/^speedtest/, "qdfs bench"],
   [/^(?:metrics|top\/)/, "qdfs top"],
-  [/^trace/, "qdfs audit"],
   [/^log/, "qdfs events"],
 ];
 
@@ -32,6 +31,6 @@ export function routeOf(method: string, name: string): Route {
   if (route !== undefined) return route;
   const command = ALTERNATIVES.find(([names]) => names.test(name))?.[1];
   const supported =
-    " It supports `mc admin user`, `group`, `policy`, `accesskey` and `info`, `mc idp ldap policy` and `accesskey`, and `mc quota`.";
+    " It supports `mc admin user`, `group`, `policy`, `accesskey`, `info` and `trace`, `mc idp ldap policy` and `accesskey`, and `mc quota`.";
   throw refused(`the call ${method} ${name} of MinIO's admin API`, command ? ` Use \`${command}\` instead.` : supported);
 }

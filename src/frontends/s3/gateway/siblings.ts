@@ -5,6 +5,7 @@
 
 import type { Traffic } from "../bucket-traffic.ts";
 import type { EventSource } from "../notifications/event-sources.ts";
+import type { TraceTarget } from "../trace/feed.ts";
 import type { ListenerNews } from "./listeners.ts";
 
 /** A TLS certificate and its private key, in PEM. */
@@ -21,6 +22,8 @@ export type News =
   | { readonly kind: "source"; readonly operation: string; readonly source: EventSource }
   /** The traffic of the buckets since the last such news, for the first gateway. */
   | { readonly kind: "traffic"; readonly buckets: ReadonlyMap<string, Traffic> }
+  /** Where to send requests while there are traces. Only the first gateway hears of them from a SuperNode. */
+  | { readonly kind: "traces"; readonly target: TraceTarget | undefined }
   | ListenerNews;
 
 /** A gateway, as the others on its port see it. */

@@ -104,11 +104,11 @@ test.if(LONG)("mc gets the same exit codes and JSON from MinIO and from qdfs, ex
   expect(COMMANDS.length).toBeGreaterThan(100);
 });
 
-test.if(LONG)("mc discards the body of a refused trace or export, as with MinIO, but its JSON has the reason", async () => {
+test.if(LONG)("mc discards the body of a refused export, as with MinIO, but its JSON has the reason", async () => {
   using directory = await workplace();
   await using minio = await startMinio(directory.path);
   await using s3 = await startS3("open");
-  const advice = { trace: "qdfs audit", "cluster iam export": "qdfs user export", "cluster bucket export": "does not support" };
+  const advice = { "cluster iam export": "qdfs user export", "cluster bucket export": "does not support" };
   for (const [command, text] of Object.entries(advice)) {
     const words = ["mc", "--json", "admin", ...command.split(" "), "root"];
     const theirs = await run(words, directory.path, { ...minio, secretKey: "a-wrong-secret" });
