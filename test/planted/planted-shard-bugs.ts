@@ -6,7 +6,7 @@ export const SHARD_BUGS: readonly UnitTestBug[] = [
     ["a holder deletes shards whatever the replicas answer", "!kept.has(shard)", "shard"],
   ]),
   ...disabledGuards("src/datanode/stripes/shard-collector.ts", "test/datanode/stripes/kept-shards.test.ts", [
-    ["a holder deletes shards although a replica does not answer", "this.waitsFor.add(node); return shards;", "return [];"],
+    ["a holder deletes shards although a replica does not answer", "this.waitsFor.add(node); return undefined;", "return [];"],
   ]),
   ...disabledGuards("src/datanode/stripes/shard-store.ts", "test/datanode/stripes/stripe-rules.test.ts", [
     ["a shard is deleted although its holder has just vouched for it", "this.#doomed.has(shard) &&", ""],

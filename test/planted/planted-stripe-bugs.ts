@@ -51,14 +51,14 @@ export const STRIPE_BUGS: readonly PlantedBug[] = [
   {
     name: "shard-deleted-on-a-quorum",
     wrong: "a replica that does not answer is taken to need no shard (P42)",
-    edits: [collector("this.waitsFor.add(node); return shards;", "return [];")],
+    edits: [collector("this.waitsFor.add(node); return undefined;", "return [];")],
     recipe: "three-shards",
     seed: 11,
   },
   {
     name: "shards-deleted-with-the-code",
     wrong: "a holder deletes its shards when the map has no code (P42)",
-    edits: [collector("!kept.has(shard))", "!kept.has(shard) || !map.storage)")],
+    edits: [collector("!kept.has(shard))", "!kept.has(shard) || !this.#parts.maps.map.storage)")],
     recipe: "three-shards",
     seed: 1,
   },

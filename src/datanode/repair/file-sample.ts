@@ -2,8 +2,12 @@
  * Notices at a start that chunk files are gone, as after a partial restore, or if a disk that was mounted at `chunks` is missing.
  * The index still lists them, so only the next scrub would find out. This looks for the first chunk and the first shard of each
  * of the 256 folders. If one is missing, a scrub begins at once, and has all missing files fetched again.
+ *
+ * A shard's file is deleted before its row (P42), and a crash may come in between. So a missing shard counts only if a replica
+ * needs it.
  */
 import { chunkPartitionOf } from "../../core/cluster/map/map.ts";
+import { isShardName } from "../../core/wire/stripe.ts";
 import type { Worker } from "../../core/workers/worker.ts";
 import type { Scrub, ScrubParts } from "./scrub.ts";
 
@@ -12,7 +16,7 @@ const SCRUB_POLL_MS = 200;
 const ALARM_KEY = "missing at the start";
 const MISSING = "files in its folder chunks/ were missing at its start. A scrub is finding out which, to fetch them again";
 
-type SampleParts = Pick<ScrubParts, "alarms" | "chunks" | "files" | "maps" | "replica" | "store" | "workers">;
+type SampleParts = Pick<ScrubParts, "alarms" | "chunks" | "files" | "maps" | "replica" | "store" | "stripes" | "workers">;
 
 /** Runs in the background. The alarm lasts until the scrub has reported each missing file. */
 export function sampleChunkFiles(parts: SampleParts, scrub: Scrub): void {
@@ -29,21 +33,24 @@ export function sampleChunkFiles(parts: SampleParts, scrub: Scrub): void {
 }
 
 async function lacksFiles(parts: SampleParts, worker: Worker): Promise<boolean> {
+  const shards: string[] = [];
   for (let folder = 0; folder < FOLDERS && !worker.isStopped; folder += 1) {
     const prefix = folder.toString(16).padStart(2, "0");
-    if (await parts.replica.readBetweenCommits(() => lacksFirstFile(parts, prefix))) return true;
+    const missing = await parts.replica.readBetweenCommits(() => missingFirstFiles(parts, prefix));
+    if (!missing.every(isShardName)) return true;
+    shards.push(...missing);
     worker.advance();
     await worker.yieldIfDue();
   }
-  return false;
+  return await parts.stripes.collector.isAnyKept(shards);
 }
 
 /** Copies that are known to be bad, or that are being deleted, may have no file. */
-function lacksFirstFile({ chunks, files, maps, store }: SampleParts, prefix: string): boolean {
+function missingFirstFiles({ chunks, files, maps, store }: SampleParts, prefix: string): readonly string[] {
   const isOurs = (chunk: string): boolean => maps.numberOfPartition(chunkPartitionOf(maps.map, chunk)) !== undefined;
   const copies = store
     .chunksAfter(prefix, 1)
     .filter((row) => chunks.hasCopy(row.chunk) && !chunks.bad.has(row.chunk) && !chunks.isDoomed(row) && isOurs(row.chunk));
   const names = [...copies.map(({ chunk }) => chunk), ...store.shardsAfter(prefix, 1).map(({ shard }) => shard)];
-  return names.some((name) => name.startsWith(prefix) && files.blob(name) === undefined);
+  return names.filter((name) => name.startsWith(prefix) && files.blob(name) === undefined);
 }

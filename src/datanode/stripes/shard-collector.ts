@@ -170,7 +170,23 @@ export class ShardCollector {
     }
   }
 
+  /** Whether a replica that answers now keeps one of these shards. None does if their deletion has begun. */
+  async isAnyKept(shards: readonly ShardName[]): Promise<boolean> {
+    const answers = await Promise.all([...this.#questionsAbout(shards)].map(([node, some]) => this.#keptFor(node, some)));
+    return answers.some((kept) => kept !== undefined && kept.length > 0);
+  }
+
+  /** If a replica does not answer, all of its shards count as needed. */
   async #findUnneeded(shards: readonly ShardName[]): Promise<readonly ShardName[]> {
+    const answers = await Promise.all(
+      [...this.#questionsAbout(shards)].map(async ([node, some]) => (await this.#keptFor(node, some)) ?? [...some.keys()]),
+    );
+    const kept = new Set(answers.flat());
+    return shards.filter((shard) => !kept.has(shard));
+  }
+
+  /** For each replica, the shards of its chunks. */
+  #questionsAbout(shards: readonly ShardName[]): ReadonlyMap<NodeNumber, ReadonlyMap<ShardName, Configuration>> {
     const { map } = this.#parts.maps;
     const configurations = new Map(
       shards.map((shard) => [shard, configurationOf(map, chunkPartitionOf(map, chunkOfShard(shard)))]),
@@ -179,13 +195,11 @@ export class ShardCollector {
     for (const [shard, configuration] of configurations) {
       for (const node of replicasOf(configuration)) asked.set(node, (asked.get(node) ?? new Map()).set(shard, configuration));
     }
-    const answers = await Promise.all([...asked].map(([node, some]) => this.#keptFor(node, some)));
-    const kept = new Set(answers.flat());
-    return shards.filter((shard) => !kept.has(shard));
+    return asked;
   }
 
-  /** Asks a replica which of the shards it needs. If it does not answer, all of them count as needed. */
-  async #keptFor(node: NodeNumber, asked: ReadonlyMap<ShardName, Configuration>): Promise<readonly ShardName[]> {
+  /** Asks a replica which of the shards it needs. Undefined if it does not answer. */
+  async #keptFor(node: NodeNumber, asked: ReadonlyMap<ShardName, Configuration>): Promise<readonly ShardName[] | undefined> {
     const { maps, peers } = this.#parts;
     const shards = [...asked.keys()];
     if (!peers.doubtful(node)) {
@@ -203,6 +217,6 @@ export class ShardCollector {
       this.lookAgain();
     }
     this.waitsFor.add(node); // its return causes another look
-    return shards;
+    return undefined;
   }
 }

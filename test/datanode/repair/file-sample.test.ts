@@ -1,13 +1,13 @@
 /** A DataNode that starts without its chunk files fetches them again. */
-import { beforeAll, expect, test } from "bun:test";
+import { beforeAll, expect, spyOn, test } from "bun:test";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
+import { LyingWriter } from "../../../src/verify/sim/lying-writer.ts";
 import { someBytes } from "../../client/fakes.ts";
-import { LONG } from "../../support/long.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 
 beforeAll(() => warmUpChecksums(8));
 
-test.each(LONG ? ["copies", "shards"] : ["copies"])("a start begins a scrub only if files of %s are gone", async (kind) => {
+test.each(["copies", "shards"])("a start begins a scrub only if files of %s are gone", async (kind) => {
   const cluster = new MemoryCluster();
   const client = await cluster.client();
   await cluster.until(client.put("/f", someBytes(5 * 4096, 1)));
@@ -22,4 +22,26 @@ test.each(LONG ? ["copies", "shards"] : ["copies"])("a start begins a scrub only
   expect(cluster.members.map(({ node }) => node.repairs.scrub.state.forced)).toEqual([true, false, false]);
   expect([names.length, files.names().toSorted(), cluster.fatal]).toEqual([5, names, []]);
   expect((await cluster.until(client.status())).alarms).toEqual([]);
+});
+
+test.each([[[]], [[2, 3]]])("a crash during the deletion of a shard is no loss, with DataNodes %j down", async (down) => {
+  const cluster = new MemoryCluster();
+  await cluster.until(cluster.superNode.setStorage({ k: 2, m: 1, directShards: true, acceptRisk: true }));
+  cluster.runtime.advance(2_000);
+  const writer = new LyingWriter(cluster.rawClient("writer"), cluster.map);
+  await cluster.until(writer.sendShards(writer.encode()));
+  const { files, store } = cluster.disk(1);
+  const shards = files.names();
+  const remove = files.remove.bind(files);
+  const interrupted = spyOn(files, "remove").mockImplementation((name) => remove(name).then(() => new Promise(() => {})));
+  cluster.member(1).node.stripes.recheck({ chunks: [], shards });
+  cluster.runtime.advance(2_000);
+  for (const node of [1, ...down]) cluster.crash(node);
+  interrupted.mockRestore();
+  expect([files.names(), store.shardUsage().shards]).toEqual([[], 1]);
+  cluster.restart(1);
+  const { node } = cluster.member(1);
+  node.sampleChunkFiles();
+  cluster.runtime.advance(10_000);
+  expect([node.repairs.scrub.state.forced, node.repairs.scrub.found, cluster.fatal]).toEqual([false, 0, []]);
 });
