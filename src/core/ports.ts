@@ -450,10 +450,10 @@ export interface BulkClient {
    */
   getChunk(http: string, chunk: ChunkId, request?: ChunkRequest): Promise<Uint8Array>;
   /**
-   * A part of a shard that is in this machine's page cache, without a request to its holder. Whoever knows a shard's name may
-   * read it. Undefined if the holder has to be asked.
+   * A shard from `start` on, if that byte is in this machine's page cache, without a request to its holder. Whoever knows a
+   * shard's name may read it. Undefined if the holder has to be asked.
    */
-  cachedShard?(http: string, shard: string, start: number, sizeBytes: number): CachedFile | undefined;
+  cachedShard?(http: string, shard: string, start: number): CachedFile | undefined;
   /** The SHA-256 of a stored chunk in hex, computed from its bytes. @throws as getChunk */
   chunkDigest(http: string, chunk: ChunkId, signal?: AbortSignal): Promise<string>;
   /** Reports a damaged copy to its DataNode, which then checks, quarantines and replaces it. Best effort. */

@@ -39,11 +39,12 @@ export class PageCacheRoute implements ChunkRoute {
     return isCarried ? this.#get(transfer) : undefined;
   }
 
-  cachedShard(http: string, shard: string, start: number, sizeBytes: number): CachedFile | undefined {
+  cachedShard(http: string, shard: string, start: number): CachedFile | undefined {
     const [directory, readAt] = [this.#directories.get(http), this.#read];
     if (directory === undefined || readAt === undefined || !isShardName(shard)) return undefined;
     const path = `${directory}/${shard.slice(0, 2)}/${shard}`;
-    return readAt(path, start + sizeBytes - 1, PROBE) ? { path, read: (bytes) => readAt(path, start, bytes) } : undefined;
+    // The last byte would prove nothing: a large file is written past the cache, except for its end (new-file.ts).
+    return readAt(path, start, PROBE) ? { path, read: (bytes) => readAt(path, start, bytes) } : undefined;
   }
 
   async #get({ http, request, send, allocate }: Transfer): Promise<HttpReply> {

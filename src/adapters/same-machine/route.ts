@@ -44,7 +44,7 @@ export class RoutedConnections extends HttpConnections {
     return await send(request);
   }
 
-  override cachedShard(http: string, shard: string, start: number, sizeBytes: number): CachedFile | undefined {
-    return this.#routes.find((route) => route.cachedShard)?.cachedShard?.(http, shard, start, sizeBytes);
+  override cachedShard(http: string, shard: string, start: number): CachedFile | undefined {
+    return this.#routes.find((route) => route.cachedShard)?.cachedShard?.(http, shard, start);
   }
 }

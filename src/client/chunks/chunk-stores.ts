@@ -30,7 +30,7 @@ import {
   type Release,
   type Stripe,
 } from "../../core/wire/generated/messages.ts";
-import { isValidStripe, NO_HOLDER, shardBytesOf, shardName } from "../../core/wire/stripe.ts";
+import { isValidStripe, NO_HOLDER, shardName } from "../../core/wire/stripe.ts";
 import type { MapHolder } from "../cluster/map-holder.ts";
 import type { Peers } from "../cluster/peers.ts";
 import { HolderHistory } from "./holder-history.ts";
@@ -295,12 +295,9 @@ export class ChunkStores {
     return await this.#fetch("fetch range", node, name, { range, allocate });
   }
 
-  /**
-   * Reads `sizeBytes` of a shard, which are its `range` or all of it, without verifying them. Undefined if that fails or is late;
-   * the holder is then doubtful.
-   */
-  async getOfShard(node: NodeNumber, shard: string, request: ShardRequest, sizeBytes: number): Promise<Uint8Array | undefined> {
-    if (this.#offersCached(node, shard, request, sizeBytes)) return NO_BYTES;
+  /** Reads a shard or a range of it, without verifying it. Undefined if that fails or is late; the holder is then doubtful. */
+  async getOfShard(node: NodeNumber, shard: string, request: ShardRequest): Promise<Uint8Array | undefined> {
+    if (this.#offersCached(node, shard, request)) return NO_BYTES;
     const abort = new AbortController();
     const reading = this.#timed(node, abort.signal, () =>
       this.#fetch("fetch shard", node, shard, { ...request, signal: abort.signal }),
@@ -314,9 +311,9 @@ export class ChunkStores {
   }
 
   /** Calls the request's `onCached` if its bytes can be read from this machine's page cache without asking their holder. */
-  #offersCached(node: NodeNumber, shard: string, { range, onCached }: ShardRequest, sizeBytes: number): boolean {
+  #offersCached(node: NodeNumber, shard: string, { range, onCached }: ShardRequest): boolean {
     const http = onCached && this.#holder.map.nodes.find(({ number }) => number === node)?.http;
-    const file = http === undefined ? undefined : this.#bulk.cachedShard?.(http, shard, range?.start ?? 0, sizeBytes);
+    const file = http === undefined ? undefined : this.#bulk.cachedShard?.(http, shard, range?.start ?? 0);
     if (file !== undefined) onCached?.(file);
     return file !== undefined;
   }
@@ -338,7 +335,7 @@ export class ChunkStores {
       ...into,
       fetch: async (place, allocate, signal, onCached) => {
         const [node, shard] = [holderOf(place), shardName(chunk, stripe, place)];
-        if (this.#offersCached(node, shard, { onCached }, shardBytesOf(stripe))) return NO_BYTES;
+        if (this.#offersCached(node, shard, { onCached })) return NO_BYTES;
         return await this.#getShard(node, shard, hedgeMs, signal, { allocate, onCached });
       },
       isDoubtful: (place) => this.isDoubtful(holderOf(place)),

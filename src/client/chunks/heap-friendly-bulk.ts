@@ -24,8 +24,8 @@ export class HeapFriendlyBulkClient implements BulkClient {
     return bytes;
   }
 
-  cachedShard(http: string, shard: string, start: number, sizeBytes: number): CachedFile | undefined {
-    return this.#bulk.cachedShard?.(http, shard, start, sizeBytes);
+  cachedShard(http: string, shard: string, start: number): CachedFile | undefined {
+    return this.#bulk.cachedShard?.(http, shard, start);
   }
 
   chunkDigest(http: string, chunk: ChunkId, signal?: AbortSignal): Promise<string> {

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
-import { statSync, utimesSync, writeFileSync } from "node:fs";
+import { appendFileSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { residentReader } from "../../../src/adapters/same-machine/page-cache-read.ts";
@@ -46,7 +46,7 @@ function started() {
   return Object.assign(state, {
     path,
     evict: () => evictFromCache(join(path, "..")),
-    cachedShard: (name: string, start: number, sizeBytes: number) => client.cachedShard(server.address, name, start, sizeBytes),
+    cachedShard: (name: string, start: number) => client.cachedShard(server.address, name, start),
     get: (request?: ChunkRequest) => client.getChunk(server.address, CHUNK, request),
     [Symbol.dispose]: () => {
       client.close();
@@ -82,15 +82,17 @@ describe.if(read(otherFile, 0, new Uint8Array(1)))("with openat2 and RWF_NOWAIT"
     using node = started();
     const shard = `${CHUNK}-${"a".repeat(32)}-${"b".repeat(16)}`;
     writeFileSync(join(node.path, "..", shard), BYTES, { flush: true });
-    expect(node.cachedShard(shard, 0, BYTES.length)).toBeUndefined();
+    expect(node.cachedShard(shard, 0)).toBeUndefined();
     await node.get();
     const target = new Uint8Array(1_000);
-    expect(node.cachedShard(shard, 5_000, target.length).read(target)).toBe(true);
+    expect(node.cachedShard(shard, 5_000).read(target)).toBe(true);
     expect(BYTES.subarray(5_000, 6_000).equals(target)).toBe(true);
-    expect(node.cachedShard(CHUNK, 0, BYTES.length)).toBeUndefined();
-    expect(node.cachedShard(shard, 0, BYTES.length + 1)).toBeUndefined();
+    expect(node.cachedShard(CHUNK, 0)).toBeUndefined();
     node.evict();
-    expect(node.cachedShard(shard, 0, BYTES.length)).toBeUndefined();
+    expect(node.cachedShard(shard, 0)).toBeUndefined();
+    // Of a new shard, only the end is cached. Its holder must be asked, so that it reads ahead.
+    appendFileSync(join(node.path, "..", shard), new Uint8Array(5_000));
+    expect(node.cachedShard(shard, 0)).toBeUndefined();
   });
 
   test("the socket is used for another machine, and if the DataNode names an evicted file, a wrong one or none", async () => {

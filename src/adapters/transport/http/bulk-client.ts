@@ -148,8 +148,8 @@ export class HttpBulkClient implements BulkClient {
     return body;
   }
 
-  cachedShard(http: string, shard: string, start: number, sizeBytes: number): CachedFile | undefined {
-    return this.#connections.cachedShard(http, shard, start, sizeBytes);
+  cachedShard(http: string, shard: string, start: number): CachedFile | undefined {
+    return this.#connections.cachedShard(http, shard, start);
   }
 
   async chunkDigest(http: string, chunk: ChunkId, signal?: AbortSignal): Promise<string> {

@@ -79,7 +79,7 @@ export class HttpConnections {
   }
 
   /** See BulkClient.cachedShard. Sockets know of no files. */
-  cachedShard(_http: string, _shard: string, _start: number, _sizeBytes: number): CachedFile | undefined {
+  cachedShard(_http: string, _shard: string, _start: number): CachedFile | undefined {
     return undefined;
   }
 
