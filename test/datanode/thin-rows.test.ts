@@ -6,6 +6,7 @@ import type { Client } from "../../src/client/client.ts";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
 import { codeOf, QdfsError } from "../../src/core/base/errors.ts";
 import { configurationOf, partitionOf, replicasOf } from "../../src/core/cluster/map/map.ts";
+import * as reedSolomon from "../../src/core/erasure/reed-solomon.ts";
 import { piecesNeeded } from "../../src/core/erasure/row-shard.ts";
 import { FREE_BYTES_MIN, LOW_SPACE_BYTES } from "../../src/core/limits.ts";
 import { headCodec } from "../../src/core/wire/codec.ts";
@@ -343,4 +344,20 @@ test("thin rows become copies only if those fit", async () => {
   free.mockRestore();
   cluster.runtime.advance(1_000);
   expect((await setCode(0, 0)).after.k).toBe(0);
+});
+
+test("a replica keeps its whole bytes while its encoder is faulty", async () => {
+  await start();
+  const { interpolateShards } = reedSolomon;
+  using faulty = spyOn(reedSolomon, "interpolateShards").mockImplementation((known, lacking) => {
+    interpolateShards(known, lacking);
+    for (const shard of lacking.values()) shard[100] ^= 4;
+  });
+  await put();
+  cluster.runtime.advance(15_000);
+  expect(forms([1, 2, 3, 4])).toEqual([2, 2, 1, 1]);
+  faulty.mockRestore();
+  expectBecomes(2, 120_000);
+  for (const node of [1, 2]) cluster.crash(node);
+  expect(await read()).toEqual(BYTES);
 });

@@ -176,6 +176,7 @@ export const DIRECT_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
       "has released is",
     ],
     ["a voucher counts that is older than the replica's memory (P79)", ">= holder.collections", ">= 0", "nor is it"],
+    ["a replica's memory of releases outlasts its map (P79)", "this.#memory?.map !== map", "!this.#memory", "was not asked"],
   ]),
   ...disabledGuards("src/datanode/stripes/voucher-seal.ts", VOUCHERS_TEST, [
     ["a voucher counts for any shard (P79)", "      decipher.final();\n", "", "another shard"],
@@ -196,6 +197,13 @@ export const DIRECT_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
       "if (vouching.size < (recorded ? target.k : shards.length)) throw",
       "refuses its shard",
     ],
+    ["a replica does not check its parity (P44, P78)", "|| !hasRightFolds(shards, stripe.k)", "", "encoder is faulty"],
+  ]),
+  ...disabledGuards("src/core/erasure/parity-folds.ts", "test/core/erasure/parity-folds.test.ts", [
+    ["folds of zeros count as right (P68)", "&& foldOf(ONE)[0] !== 1", "&& false", "only zeros"],
+  ]),
+  ...disabledGuards("src/datanode/repair/file-sample.ts", "test/datanode/repair/file-sample.test.ts", [
+    ["a half-deleted shard counts as lost", "await parts.stripes.collector.isAnyKept(shards)", "shards.length > 0", "is no loss"],
   ]),
   ...disabledGuards("src/datanode/stripes/next-step.ts", NARROW_TEST, [
     [

@@ -22,6 +22,7 @@ export const THIN_BUGS: readonly UnitTestBug[] = [
       "missing?.includes(at)",
       "does not answer",
     ],
+    ["P75: a shard replaces the bytes unchecked", "!isRowShardOf(shard, piece.bytes, version)", "false", "encoder is faulty"],
     ["P75: a refusal counts as a confirmation", "|| missing.includes(at)", "", "only intact copy"],
     ["P76: a shard of another k stays", "piece === undefined || piece.k === k", "piece?.k !== 1 || k === 1", "without the code"],
   ]),

@@ -1,12 +1,12 @@
 /**
- * A writer's check of its own parity (P68). The *fold* of a shard is a weighted sum of its blocks, and has 256 bytes. The code is
- * linear, so the folds of a correct stripe are a correct stripe themselves, and a flipped bit always changes its shard's fold.
- * Their parity is computed without the kernel, so a faulty encoder does not repeat its mistake. Folds are no secret, and so do
- * not stop a writer that cheats (parity-fingerprint.ts).
+ * An encoder's check of its own parity (P44, P68, P75). The *fold* of a shard is a weighted sum of its blocks, and has 256 bytes.
+ * The code is linear, so the folds of a correct stripe are a correct stripe themselves, and a flipped bit always changes its
+ * shard's fold. Their parity is computed without the kernel, so a faulty encoder does not repeat its mistake. Folds are no
+ * secret, and so do not stop a writer that cheats (parity-fingerprint.ts).
  */
 import { times } from "./field.ts";
-import { FREE_AT, kernel } from "./kernel.ts";
-import { rowOf } from "./reed-solomon.ts";
+import { canRunCodes, FREE_AT, kernel } from "./kernel.ts";
+import { type Row, rowOf } from "./reed-solomon.ts";
 
 const FOLD_BYTES = 256;
 // A faulty loop repeats its error every 16 or 64 bytes, and XOR cancels an error that it meets twice. So the blocks have an odd
@@ -15,6 +15,7 @@ const BLOCK_BYTES = FOLD_BYTES - 1;
 const BLOCKS_PER_TILE = 63;
 const TILE_BYTES = BLOCKS_PER_TILE * BLOCK_BYTES;
 const WEIGHTS = [2, 1];
+const ONE = Uint8Array.of(1);
 
 const WEIGHTS_AT = FREE_AT;
 const FOLD_AT = WEIGHTS_AT + 64;
@@ -37,13 +38,18 @@ function foldOf(shard: Uint8Array): Uint8Array {
   return heap.slice(FOLD_AT, TILE_SUM_AT);
 }
 
-/** Whether the shards after the first k are their parity. All must have the same size. */
-export function hasRightFolds(shards: readonly Uint8Array[], k: number): boolean {
-  const folds = shards.map(foldOf);
+/**
+ * Whether the shards after the first k are their parity. All must have the same size. `rowAt` gives the coefficients of the shard
+ * at an index. Without the kernel, the whole shards are compared.
+ */
+export function hasRightFolds(shards: readonly Uint8Array[], k: number, rowAt = (at: number): Row => rowOf(k, at)): boolean {
+  // The kernel also computes the folds. If it gave only zeros, they would all fit.
+  if (canRunCodes() && foldOf(ONE)[0] !== 1) return false;
+  const folds = shards.map((shard) => (canRunCodes() ? foldOf(shard) : new Uint8Array(shard)));
   return folds.slice(k).every((difference, parity) => {
-    for (const [place, factor] of rowOf(k, k + parity).entries()) {
+    for (const [place, factor] of rowAt(k + parity).entries()) {
       const fold = folds[place] ?? [];
-      for (let at = 0; at < FOLD_BYTES; at += 1) difference[at] = (difference[at] ?? 0) ^ times(factor, fold[at] ?? 0);
+      for (let at = 0; at < difference.length; at += 1) difference[at] = (difference[at] ?? 0) ^ times(factor, fold[at] ?? 0);
     }
     return !difference.some(Boolean);
   });

@@ -7,7 +7,7 @@ import { assert } from "../base/errors.ts";
 import { over, times } from "./field.ts";
 import { canRunCodes, FREE_AT, kernel } from "./kernel.ts";
 
-type Row = readonly number[];
+export type Row = readonly number[];
 
 /** The coefficients that compute the shard of this place from the k data shards. */
 export function rowOf(k: number, place: number): Row {
@@ -47,10 +47,13 @@ export function decodeData(known: ReadonlyMap<number, Uint8Array>, lacking: Read
  */
 export function interpolateShards(known: ReadonlyMap<number, Uint8Array>, lacking: ReadonlyMap<number, Uint8Array>): void {
   const places = [...known.keys()];
-  const rowAt = (x: number): Row =>
-    places.map((j) => places.reduce((product, i) => (i === j ? product : times(product, over(x ^ i, j ^ i))), 1));
-  const rows = new Map([...lacking].map(([place, output]) => [output, rowAt(place)]));
+  const rows = new Map([...lacking].map(([place, output]) => [output, interpolationRow(places, place)]));
   (canRunCodes() ? combine : combineSlowly)([...known.values()], rows);
+}
+
+/** The coefficients with which `interpolateShards` computes the shard of place x from those of `places`. */
+export function interpolationRow(places: readonly number[], x: number): Row {
+  return places.map((j) => places.reduce((product, i) => (i === j ? product : times(product, over(x ^ i, j ^ i))), 1));
 }
 
 /** As `combine`, without the kernel. */

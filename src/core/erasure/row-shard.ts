@@ -14,7 +14,8 @@
 import { checksumOf, parseChecksum } from "../base/checksum.ts";
 import { xxHash3 } from "../base/xxhash.ts";
 import type { Version } from "../wire/generated/messages.ts";
-import { interpolateShards } from "./reed-solomon.ts";
+import { hasRightFolds } from "./parity-folds.ts";
+import { interpolateShards, interpolationRow } from "./reed-solomon.ts";
 
 const [K_AT, PLACE_AT, HEADER_BYTES] = [8, 9, 10];
 export const ROW_PLACES = 256;
@@ -35,6 +36,17 @@ export function rowShardOf(content: Uint8Array, { checksum }: Described, k: numb
   }
   new DataView(shard.buffer).setBigUint64(0, sumOf(shard, checksum));
   return shard;
+}
+
+/**
+ * Checks a shard that `rowShardOf` has just made, before it replaces the content (P75). Its own checksum would also cover a bit
+ * that has flipped before, or the result of a faulty encoder.
+ */
+export function isRowShardOf(shard: Uint8Array, content: Uint8Array, { checksum }: Described): boolean {
+  const [k, bytes] = [shard[K_AT] ?? 0, shard.subarray(HEADER_BYTES)];
+  const places = Array.from({ length: k }, (_, at) => at);
+  const parts = places.map((at) => padded(content.subarray(at * bytes.length, (at + 1) * bytes.length), bytes.length));
+  return hasRightFolds([...parts, bytes], k, () => interpolationRow(places, placeOf(shard))) && checksumOf(content) === checksum;
 }
 
 function padded(part: Uint8Array, sizeBytes: number): Uint8Array {

@@ -14,7 +14,8 @@ import { freeBytes } from "../../core/base/memory/free-bytes.ts";
 import { isSameCode, shardHoldersOf } from "../../core/cluster/capacity/storage.ts";
 import { chunkPartitionOf, configurationOf, nodeOf, replicasOf } from "../../core/cluster/map/map.ts";
 import type { ChunkRow, NodeStore, StripeRow } from "../../core/datanode-ports.ts";
-import { type EncodedStripe, encodeStripe } from "../../core/erasure/encode-stripe.ts";
+import { type EncodedStripe, encodeStripe, shardsMatchChunk } from "../../core/erasure/encode-stripe.ts";
+import { hasRightFolds } from "../../core/erasure/parity-folds.ts";
 import { QUORUM_TIMEOUT_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import { partsOfId } from "../../core/wire/extents.ts";
@@ -121,6 +122,8 @@ export class StripeSteps {
     const digest = await this.#parts.digests.digestOf(row.chunk, bytes);
     const sectionBytes = sectionBytesOf(maps.map.policy);
     const { stripe, shards } = encodeStripe(bytes, target, { allocate, digest, checksum: row.checksum, sectionBytes });
+    if (!shardsMatchChunk({ stripe, shards }, bytes) || !hasRightFolds(shards, stripe.k))
+      throw new QdfsError("CORRUPT", "wrong shards were computed, and were not stored; test the memory of this machine");
     const placed = { ...stripe, holders: target.holders };
     // No copy stays beside a stripe that replaces another, so the first replica has the holders read what they have already
     // (P65).

@@ -4,12 +4,12 @@
  * replicas, and one commit.
  */
 
-import { isOperatingFailure } from "../../core/base/errors.ts";
+import { isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { holdsUserContent, thinBytesMin, thinPiecesIn, thinPlaceOf } from "../../core/cluster/capacity/thin-rows.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
 import type { StoredRow } from "../../core/datanode-ports.ts";
-import { ROW_PLACES, rowShardOf } from "../../core/erasure/row-shard.ts";
+import { isRowShardOf, ROW_PLACES, rowShardOf } from "../../core/erasure/row-shard.ts";
 import { CONTROL_CALL_MS, MIB, PIECES_ASKED_MAX } from "../../core/limits.ts";
 import { sameBallot } from "../../core/register/ballot.ts";
 import { isInline } from "../../core/register/head.ts";
@@ -101,7 +101,11 @@ export class ThinBatch {
     const step = { row, version, configuration, wanted };
     if (piece.k > 1) return void this.#steps.push({ ...step, shard: undefined });
     const place = thinPlaceOf(maps.self, replicas, ROW_PLACES);
-    if (place !== undefined) this.#steps.push({ ...step, shard: rowShardOf(piece.bytes, version, k, place) });
+    if (place === undefined) return;
+    const shard = rowShardOf(piece.bytes, version, k, place);
+    if (!isRowShardOf(shard, piece.bytes, version))
+      throw new QdfsError("CORRUPT", "a wrong shard was computed, and was not stored; test the memory of this machine");
+    this.#steps.push({ ...step, shard });
   }
 
   /** No repair rewrites the damaged head in the row of an older version, so the file's present head says what that row holds. */

@@ -1,7 +1,8 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { createHash } from "node:crypto";
 import * as fc from "fast-check";
 import { encodeStripe } from "../../../src/core/erasure/encode-stripe.ts";
+import * as kernels from "../../../src/core/erasure/kernel.ts";
 import { hasRightFolds } from "../../../src/core/erasure/parity-folds.ts";
 
 const bytesOf = (outputLength) => new Uint8Array(createHash("shake128", { outputLength }).update(`${outputLength}`).digest());
@@ -34,4 +35,19 @@ test.each([1, 16, 64, 4_096, 16_384])("an encoder that makes the same mistake ev
 test("parity shards in the wrong order are caught", () => {
   const [first, second, third, fourth] = encodeStripe(bytesOf(8_192), { k: 2, m: 2 }).shards;
   expect(hasRightFolds([first, second, fourth, third], 2)).toBe(false);
+});
+
+test.each(["sum", "sumProducts"])("a kernel whose %s gives only zeros is caught, although it also computes the folds", (name) => {
+  const kernel = kernels.kernel();
+  const zeros = (to, _from, _stride, _count, sizeBytes) => kernel.heap.fill(0, to, to + sizeBytes);
+  using _faulty = spyOn(kernels, "kernel").mockReturnValue({ ...kernel, [name]: zeros });
+  expect(hasRightFolds(encodeStripe(bytesOf(8_192), { k: 2, m: 2 }).shards, 2)).toBe(false);
+});
+
+test("without the kernel, the whole shards are compared", () => {
+  const { shards } = encodeStripe(bytesOf(8_192), { k: 2, m: 2 });
+  using _old = spyOn(kernels, "canRunCodes").mockReturnValue(false);
+  expect(hasRightFolds(shards, 2)).toBe(true);
+  shards[3][4_000] ^= 1;
+  expect(hasRightFolds(shards, 2)).toBe(false);
 });

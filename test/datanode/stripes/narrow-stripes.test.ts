@@ -4,6 +4,7 @@ import type { Client } from "../../../src/client/client.ts";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
 import { encodeStripe } from "../../../src/core/erasure/encode-stripe.ts";
+import * as reedSolomon from "../../../src/core/erasure/reed-solomon.ts";
 import { isShardName, shardName } from "../../../src/core/wire/stripe.ts";
 import { LyingWriter } from "../../../src/verify/sim/lying-writer.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
@@ -120,6 +121,21 @@ test("a stripe is not replaced while a holder of the new one refuses its shard",
   cluster.runtime.advance(15_000);
   expect({ wasAsked: refusing.mock.calls.length > 0, codes: codes() }).toEqual({ wasAsked: true, codes: ["3+2"] });
   refusing.mockRestore();
+  expectBecomes(4);
+});
+
+test("a stripe is not replaced while the encoder is faulty", async () => {
+  await start();
+  await putWithout(1);
+  const { encodeParity } = reedSolomon;
+  using faulty = spyOn(reedSolomon, "encodeParity").mockImplementation((data, parity) => {
+    encodeParity(data, parity);
+    parity[1][100] ^= 4;
+  });
+  cluster.restart(1);
+  cluster.runtime.advance(15_000);
+  expect({ hasEncoded: faulty.mock.calls.length > 0, codes: codes() }).toEqual({ hasEncoded: true, codes: ["3+2"] });
+  faulty.mockRestore();
   expectBecomes(4);
 });
 

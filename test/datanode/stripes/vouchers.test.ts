@@ -3,6 +3,7 @@ import { afterEach, beforeAll, expect, spyOn, test } from "bun:test";
 import * as access from "../../../src/core/access/table.ts";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
+import { StripeRecords } from "../../../src/datanode/chunks/stripe-records.ts";
 import { Dispatcher } from "../../../src/datanode/dispatcher.ts";
 import { ShardStore } from "../../../src/datanode/stripes/shard-store.ts";
 import { RELEASES_MAX } from "../../../src/datanode/stripes/vouchers.ts";
@@ -61,7 +62,8 @@ test.each([
   // The chunks of a put share its read, its change, and the three rounds in which the replicas promise, confirm and accept.
   for (const { others } of [one, four]) expect(others).toBeWithin(shape.w, shape.r + 1 + 3 * (shape.n - 1) + 1);
   expect(one.flushes).toBeWithin(2 * shape.w, k + m + 2 * shape.n + 1);
-  expect(four.flushes).toBeLessThan(4 * one.flushes);
+  // Without shared commits, each shard, each record and each replica's head would take one.
+  expect(four.flushes).toBeLessThan(four.files + four.records + shape.n);
 });
 
 /** A writer that has stored its shards, of which the first has been collected since. */
@@ -118,6 +120,16 @@ test.each([
   using asked = spyOn(ShardStore.prototype, "vouchParity");
   expect(await cluster.until(writer.record(2, written))).toBe("CHUNKS_MISSING");
   expect(asked.mock.calls.length).toBeGreaterThan(0);
+});
+
+test("nor is it taken under a new map, because the replica was not asked if it was none under the old one", async () => {
+  await start();
+  await writeStripe();
+  const others = spyOn(StripeRecords.prototype, "needed").mockResolvedValue({ unneeded: [0], unsure: false });
+  const { writer, written } = await withCollectedShard().finally(() => others.mockRestore());
+  await cluster.until(cluster.superNode.setStorage({ k: 2, m: 2, directShards: true, dropCopiesAfterMs: 1, acceptRisk: true }));
+  cluster.runtime.advance(2_000);
+  expect(await cluster.until(writer.record(2, written))).toBe("CHUNKS_MISSING");
 });
 
 test("a writer cannot pass wrong parity with the voucher of another shard, or with a changed one", async () => {
