@@ -222,11 +222,12 @@ export class SuperNodeFront {
     getMap: async (_, { grant }, pass) => {
       const endpoint = this.#gatewayPorts?.endpoint();
       const reply = { ...(await pass()), ...(this.#launch && { launch: this.#launch }), ...(endpoint && { endpoint }) };
-      // An open cluster is not expected to use HTTPS, so only its certificates are of interest, unless people sign in.
+      // An open cluster is not expected to use HTTPS, so only its certificates and audit webhooks are of interest, unless people
+      // sign in.
       if (this.#gate === undefined && this.#gatewayPorts !== undefined) {
         const ports = this.#gatewayPorts.list();
         const hasProviders = ports.some(({ providers = [] }) => providers.length > 0);
-        return { ...reply, gatewayPorts: ports.filter(({ tls }) => tls || hasProviders) };
+        return { ...reply, gatewayPorts: ports.filter(({ tls, auditWebhooks }) => tls || hasProviders || auditWebhooks?.length) };
       }
       if (grant?.role !== "admin") return reply;
       return { ...reply, lastSeen: this.#lastSeen?.list() ?? null, gatewayPorts: this.#gatewayPorts?.list() ?? [] };

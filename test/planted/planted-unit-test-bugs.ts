@@ -2,6 +2,7 @@
 
 import { ACCESS_GUARD_BUGS } from "./planted-access-bugs.ts";
 import { ADVICE_BUGS } from "./planted-advice-bugs.ts";
+import { AUDIT_WEBHOOK_BUGS } from "./planted-audit-bugs.ts";
 import { BACKUP_UNIT_TEST_BUGS } from "./planted-backup-bugs.ts";
 import type { UnitTestBug } from "./planted-bug.ts";
 import { CACHE_UNIT_TEST_BUGS } from "./planted-cache-bugs.ts";
@@ -599,6 +600,7 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...MINIO_UNIT_TEST_BUGS,
   ...PREPARE_UNIT_TEST_BUGS,
   ...ADVICE_BUGS,
+  ...AUDIT_WEBHOOK_BUGS,
   ...TAKEOVER_BUGS,
   ...PROTECTION_BUGS,
   ...UPKEEP_BUGS,

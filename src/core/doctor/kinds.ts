@@ -134,6 +134,8 @@ export const FINDING_KINDS = {
   "objects-left-out": "a bucket may still lack objects that the move from MinIO has left out",
   "webhook-refuses": "a webhook or a queue refuses notifications",
   "webhook-overdue": "notifications have waited for a webhook or a queue for a long time",
+  "audit-webhook-fails": "an audit webhook does not take its entries",
+  "audit-webhook-dropped": "entries for an audit webhook were dropped",
   // Provisioning
   "provision-failed": "a server could not apply all of its provisioning file",
   "provision-older": "a server has skipped a part of its provisioning file, because a newer file has been applied",

@@ -1,4 +1,6 @@
-/** Reports the ports of a gateway, the validity of their certificate, its providers and its directory to a SuperNode. */
+/**
+ * Reports the ports of a gateway, the validity of their certificate, its providers, directory and audit webhooks to a SuperNode.
+ */
 
 import { messageOf } from "../../core/base/errors.ts";
 import { REPORT_WAIT_MS } from "../../core/limits.ts";
@@ -9,6 +11,7 @@ import type { DirectoryWatch } from "../iam/ldap/watch.ts";
 import { providerReports } from "../iam/oidc/provider-reports.ts";
 import type { SingleSignOn } from "../iam/oidc/single-sign-on.ts";
 import type { Validity } from "./certificate-metrics.ts";
+import type { AuditWebhooks } from "./log/audit-webhook/audit-webhooks.ts";
 import type { SuperNodeLink } from "./supernode-link.ts";
 
 /** SuperNodes keep the reports only in memory, so they are repeated. Each one replaces the last before that is answered. */
@@ -20,6 +23,7 @@ export class PortReporter {
   readonly #ports: readonly GatewayPort[];
   readonly #sso: SingleSignOn;
   readonly #directory: DirectoryWatch | undefined;
+  readonly #audit: Pick<AuditWebhooks, "reports"> | undefined;
   #cancel: Cancel = () => {};
   #missingDirectory: ProviderReport | undefined;
   #isStopped = false;
@@ -30,7 +34,9 @@ export class PortReporter {
     ports: readonly GatewayPort[],
     sso: SingleSignOn,
     directory?: DirectoryWatch,
+    audit?: Pick<AuditWebhooks, "reports">,
   ) {
+    this.#audit = audit;
     this.#directory = directory;
     this.#sso = sso;
     this.#link = link;
@@ -43,10 +49,11 @@ export class PortReporter {
     const { timers, log } = this.#runtime;
     this.#cancel();
     this.#cancel = timers.after(REPORT_MS, () => this.report(validity));
+    const audit = this.#audit && { auditWebhooks: this.#audit.reports() };
     providerReports(this.#sso)
       .then((providers) => [this.#directory?.report() ?? this.#missingDirectory ?? [], providers].flat())
       .then((providers) =>
-        this.#link.report(this.#ports.map((port) => ({ ...port, ...validity, ...(!port.console && { providers }) }))),
+        this.#link.report(this.#ports.map((port) => ({ ...port, ...validity, ...(!port.console && { providers, ...audit }) }))),
       )
       .then(() => this.#noteMissingDirectory(validity))
       .catch((error: unknown) => log.debug("the gateway's ports were not reported", { why: messageOf(error) }));

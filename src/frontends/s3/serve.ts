@@ -57,6 +57,8 @@ import { Health } from "./health.ts";
 import { knownPlaces } from "./known-places.ts";
 import { ldapMetrics } from "./ldap-metrics.ts";
 import { listenOn } from "./listen-on.ts";
+import type { AuditWebhookNews, AuditWebhooks } from "./log/audit-webhook/audit-webhooks.ts";
+import type { AuditWebhookOptions } from "./log/audit-webhook/options.ts";
 import { RequestLog, requestLogMetrics } from "./log/request-log.ts";
 import { ownMachineMetrics } from "./machine-metrics.ts";
 import { MirrorMetrics } from "./mirror/metrics.ts";
@@ -128,6 +130,8 @@ export interface S3Options {
   /** Who may read the metrics of the whole cluster through this gateway. */
   readonly metricsAccess?: MetricsAccess;
   readonly accessLog?: AccessLogOptions | undefined;
+  /** The collectors that get an entry for each request. */
+  readonly auditWebhooks?: readonly AuditWebhookOptions[] | undefined;
   /** The on-disk cache for chunks that were read. */
   readonly cache?: CacheOptions | undefined;
   /** Downloads are always copied, and never sent from the page cache. */
@@ -289,6 +293,7 @@ class S3Listener {
   #link: SuperNodeLink | undefined;
   #reporter: PortReporter | undefined;
   #directory: DirectoryWatch | undefined;
+  #audit: AuditWebhooks | undefined;
   readonly #mirrors: MirrorMetrics;
   readonly #backups: BackupMetrics;
   readonly #provision: ProvisionMetrics;
@@ -300,6 +305,7 @@ class S3Listener {
   #validity: ReturnType<typeof validityOf> | undefined;
   // The remaining fields are set as soon as the port is bound.
   #port = 0;
+  #isDraining = false;
   #notifiers: readonly Notifier[] = [];
   #loop: EventLoopWatch | undefined;
   #guard: ConnectionGuard | undefined;
@@ -352,7 +358,11 @@ class S3Listener {
       dropCaches: () => this.#parts.cacheGroup.drop(),
       metrics: () => this.#ownMetrics(),
     });
-    const port = await listenOn(this.#server, this.#options, runtime.timers, siblings);
+    if (this.#options.auditWebhooks?.length) this.#audit = await this.#startAudit(this.#options.auditWebhooks);
+    const port = await listenOn(this.#server, this.#options, runtime.timers, siblings).catch(async (error: unknown) => {
+      await this.#audit?.stop();
+      throw error;
+    });
     this.#port = port;
     this.#loop = new EventLoopWatch(runtime);
     this.#guard = new ConnectionGuard(runtime, port);
@@ -363,7 +373,14 @@ class S3Listener {
       const { sso, ldap } = this.#parts.gateway.callers;
       this.#directory = ldap && new DirectoryWatch(ldap, () => this.#reporter?.report(this.#validity));
       this.#directory?.start();
-      this.#reporter = new PortReporter(this.#link, runtime, portsOf({ ...this.#options, port }), sso, this.#directory);
+      this.#reporter = new PortReporter(
+        this.#link,
+        runtime,
+        portsOf({ ...this.#options, port }),
+        sso,
+        this.#directory,
+        this.#audit,
+      );
       this.#reporter.report(this.#validity);
     }
     this.#stopRefreshingKeys = this.#parts.keys.keepFresh(runtime.timers);
@@ -373,6 +390,7 @@ class S3Listener {
   async drain(): Promise<void> {
     const { runtime } = this.#options;
     const { gateway, readNotifier, requestLog } = this.#parts;
+    this.#isDraining = true;
     this.#responses.drain();
     gateway.drain();
     this.#parts.stopping.abort();
@@ -388,7 +406,7 @@ class S3Listener {
     await withTimeout(runtime.timers, DRAIN_MS, Promise.all([closed, ...this.#notifiers.map((notifier) => notifier.stop())]));
     this.#server.closeAllConnections();
     readNotifier.close();
-    await requestLog.flush();
+    await Promise.all([requestLog.flush(), this.#audit?.stop()]);
     await this.#feed.close();
     await this.#link?.stop();
     await closeResources(this.#parts);
@@ -422,6 +440,7 @@ class S3Listener {
     if (news.kind === "certificate") this.#useCertificate(news.certificate);
     else if (news.kind === "traces") this.#feed.follow(news.target);
     else if (news.kind === "accessLog") requestLog.append(news.lines);
+    else if (news.kind === "auditWebhooks") this.#hearOfAudit(news);
     else if (news.kind === "source") sources?.add(news.operation, news.source);
     else if (news.kind === "traffic") this.#meter.buckets.merge(news.buckets, this.#options.runtime.clock.monotonicMs());
     else gateway.hear(news);
@@ -440,6 +459,20 @@ class S3Listener {
         void siblings?.tell({ kind: "traces", target });
       },
     });
+  }
+
+  async #startAudit(webhooks: readonly AuditWebhookOptions[]): Promise<AuditWebhooks> {
+    const { AuditWebhooks } = await import("./log/audit-webhook/audit-webhooks.ts");
+    const { siblings, runtime } = this.#options;
+    const { client, requestLog } = this.#parts;
+    const tell = (news: AuditWebhookNews): void => (isFirstOnPort(this.#options) ? this.#hear(news) : void siblings?.tell(news));
+    const clusterId = (): string => client.map.clusterId;
+    return new AuditWebhooks({ webhooks, requestLog, runtime, clusterId, gateway: siblings?.number ?? 1, tell });
+  }
+
+  #hearOfAudit(news: AuditWebhookNews): void {
+    this.#audit?.hear(news);
+    if (!this.#isDraining) this.#reporter?.report(this.#validity);
   }
 
   #startNotifiers(): void {
@@ -480,6 +513,7 @@ class S3Listener {
       (cache?.metrics() ?? "") +
       ofWebhooks +
       ofDirectory +
+      (this.#audit?.metrics() ?? "") +
       (this.#loop?.metrics() ?? "") +
       processMetrics(runtime.tracer)
     );

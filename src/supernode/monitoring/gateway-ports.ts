@@ -9,7 +9,7 @@ import { bestEndpoint } from "../../core/cluster/map/s3-endpoint.ts";
 import { runningGateways } from "../../core/doctor/https.ts";
 import { PROVIDERS_MAX } from "../../core/limits.ts";
 import type { Clock } from "../../core/ports.ts";
-import type { GatewayPort, ProviderReport, S3Endpoint } from "../../core/wire/generated/messages.ts";
+import type { AuditWebhookReport, GatewayPort, ProviderReport, S3Endpoint } from "../../core/wire/generated/messages.ts";
 
 /** A port that was not reported for this long is assumed to belong to a gateway that has stopped. */
 const REMEMBERED_MS = 65 * 60_000;
@@ -18,6 +18,7 @@ const PORTS_MAX = 200;
 const PORTS_PER_GATEWAY_MAX = 2;
 /** The providers and the LDAP directory. */
 const REPORTS_MAX = PROVIDERS_MAX + 1;
+const AUDIT_WEBHOOKS_MAX = 32;
 const HOST_CHARS_MAX = 255;
 const URL_CHARS_MAX = 300;
 const NAME_CHARS_MAX = 32;
@@ -38,6 +39,7 @@ export class GatewayPorts {
       const isRemote = isWildcard(given.host) && !isLocalOnly(hostOf(from));
       const port = { ...given, host: (isRemote ? withoutMapping(hostOf(from)) : given.host).slice(0, HOST_CHARS_MAX) };
       if (given.providers !== undefined) port.providers = given.providers.slice(0, REPORTS_MAX).map(bounded);
+      if (given.auditWebhooks !== undefined) port.auditWebhooks = boundedWebhooks(given.auditWebhooks);
       if (given.publicUrl) port.publicUrl = given.publicUrl.slice(0, URL_CHARS_MAX);
       if (given.region) port.region = given.region.slice(0, URL_CHARS_MAX);
       const key = `${port.host} ${port.port} ${port.console}`;
@@ -69,4 +71,10 @@ function bounded({ name, fingerprint, problem }: ProviderReport): ProviderReport
     fingerprint: fingerprint.slice(0, NAME_CHARS_MAX),
     problem: problem.slice(0, PROBLEM_CHARS_MAX),
   };
+}
+
+function boundedWebhooks(reports: readonly AuditWebhookReport[]): readonly AuditWebhookReport[] {
+  return reports
+    .slice(0, AUDIT_WEBHOOKS_MAX)
+    .map((one) => ({ ...one, name: one.name.slice(0, NAME_CHARS_MAX), problem: one.problem.slice(0, PROBLEM_CHARS_MAX) }));
 }

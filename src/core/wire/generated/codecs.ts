@@ -3366,7 +3366,7 @@ function writeSigningKeysRequest(w: DirectWriter, m: Message): void {
   if (m.usersOnly != null) w.uint32(24).bool(m.usersOnly);
 }
 function readGatewayPort(r: StrictReader, outer: number): Message {
-  const m: Message = { host: "", port: 0, tls: false, console: false, ageMs: 0, validFromMs: 0, validUntilMs: 0, providers: [], publicUrl: "", region: "" };
+  const m: Message = { host: "", port: 0, tls: false, console: false, ageMs: 0, validFromMs: 0, validUntilMs: 0, providers: [], publicUrl: "", region: "", auditWebhooks: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -3380,6 +3380,7 @@ function readGatewayPort(r: StrictReader, outer: number): Message {
       case 66: m.providers.push(readProviderReport(r, r.enter())); break;
       case 74: m.publicUrl = r.string(); break;
       case 82: m.region = r.string(); break;
+      case 90: m.auditWebhooks.push(readAuditWebhookReport(r, r.enter())); break;
       default: r.skip(tag);
     }
   }
@@ -3397,6 +3398,28 @@ function writeGatewayPort(w: DirectWriter, m: Message): void {
   if (m.providers != null) for (const value of m.providers) { w.uint32(66).fork(); writeProviderReport(w, value); w.ldelim(); }
   if (m.publicUrl != null) w.uint32(74).string(m.publicUrl);
   if (m.region != null) w.uint32(82).string(m.region);
+  if (m.auditWebhooks != null) for (const value of m.auditWebhooks) { w.uint32(90).fork(); writeAuditWebhookReport(w, value); w.ldelim(); }
+}
+function readAuditWebhookReport(r: StrictReader, outer: number): Message {
+  const m: Message = { name: "", problem: "", dropped: 0, droppedAgoMs: 0 };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 10: m.name = r.string(); break;
+      case 18: m.problem = r.string(); break;
+      case 24: m.dropped = r.uint64(); break;
+      case 32: m.droppedAgoMs = r.uint64(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeAuditWebhookReport(w: DirectWriter, m: Message): void {
+  if (m.name != null) w.uint32(10).string(m.name);
+  if (m.problem != null) w.uint32(18).string(m.problem);
+  if (m.dropped != null) w.uint32(24).uint64(m.dropped);
+  if (m.droppedAgoMs != null) w.uint32(32).uint64(m.droppedAgoMs);
 }
 function readS3Endpoint(r: StrictReader, outer: number): Message {
   const m: Message = { host: "", port: 0, tls: false, publicUrl: "", region: "", ageMs: 0 };
@@ -6808,6 +6831,7 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   EnrollReply: { read: readEnrollReply, write: writeEnrollReply },
   SigningKeysRequest: { read: readSigningKeysRequest, write: writeSigningKeysRequest },
   GatewayPort: { read: readGatewayPort, write: writeGatewayPort },
+  AuditWebhookReport: { read: readAuditWebhookReport, write: writeAuditWebhookReport },
   S3Endpoint: { read: readS3Endpoint, write: writeS3Endpoint },
   ProviderReport: { read: readProviderReport, write: writeProviderReport },
   ExportSecretsRequest: { read: readExportSecretsRequest, write: writeExportSecretsRequest },

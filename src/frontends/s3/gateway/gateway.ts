@@ -453,12 +453,12 @@ export class Gateway {
       const arrival = this.arrivalOf(request, peer);
       if (asked.get("Action") === WEB_IDENTITY) return answer(WEB_IDENTITY, await this.#signIn(asked, arrival, record));
       if (asked.get("Action") === LDAP_IDENTITY) return answer(LDAP_IDENTITY, await this.#signInPerson(asked, arrival, record));
+      if (record !== undefined) record.operation = asked.get("Action") ?? "";
       const { signer } = await this.callers.authenticate(nowMs, (secrets) =>
         verifySignatureNow(request, recordingKey(record, secrets, this.callers), runtime.clock, body),
       );
       recordSigner(record, signer);
       if (signer === undefined) throw notSigned();
-      if (record !== undefined) record.operation = asked.get("Action") ?? "";
       if (asked.get("Action") === "AssumeRole" && !mayAssumeRole({ ...arrival, signer, nowMs }))
         throw new S3Error("AccessDenied", `A policy of ${signer.caller.name} denies sts:AssumeRole.`);
       const { action, result } = stsResult(signer, asked, nowMs, runtime.random);

@@ -4,6 +4,7 @@
  */
 
 import type { Traffic } from "../bucket-traffic.ts";
+import type { AuditWebhookNews } from "../log/audit-webhook/audit-webhooks.ts";
 import type { EventSource } from "../notifications/event-sources.ts";
 import type { TraceTarget } from "../trace/feed.ts";
 import type { ListenerNews } from "./listeners.ts";
@@ -24,6 +25,8 @@ export type News =
   | { readonly kind: "traffic"; readonly buckets: ReadonlyMap<string, Traffic> }
   /** Where to send requests while there are traces. Only the first gateway hears of them from a SuperNode. */
   | { readonly kind: "traces"; readonly target: TraceTarget | undefined }
+  /** What the audit webhooks of a gateway have dropped, and why they fail, for the first gateway. */
+  | AuditWebhookNews
   | ListenerNews;
 
 /** A gateway, as the others on its port see it. */
