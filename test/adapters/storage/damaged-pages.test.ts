@@ -7,9 +7,12 @@ import { SqliteNodeStore } from "../../../src/adapters/storage/datanode/node-sto
 import { SumTable } from "../../../src/adapters/storage/datanode/sum-table.ts";
 import { openConnection } from "../../../src/adapters/storage/sqlite/driver.ts";
 import { inspectDatabase, LARGE_PAGE_BYTES, QUICK_CHECK_BYTES_MAX } from "../../../src/adapters/storage/sqlite/sqlite.ts";
+import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
 import { codeOf, ignoreFailure } from "../../../src/core/base/errors.ts";
 import { xxHash32 } from "../../../src/core/base/xxhash.ts";
 import { DAMAGED_HEAD, type NodeWrites } from "../../../src/core/datanode-ports.ts";
+import { headCodec } from "../../../src/core/wire/codec.ts";
+import { testHead, testVersion } from "../../client/fakes.ts";
 import { canLosePower, PowerDisks } from "../../power/power-disks.ts";
 import { LONG } from "../../support/long.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
@@ -123,6 +126,27 @@ test("a flipped bit in a head is not served, and is known across a restart until
   expect([parts(), check()]).toEqual([["records"], ["records"]]);
   await store.commit(writes({ accepts: [acceptOf("/f1500", 1500)] }));
   expect([parts(), check(), failures()]).toEqual([[], [], []]);
+});
+
+test("a check rewrites the damaged head in the row of an older version, so the scrub does not name it again", async () => {
+  await warmUpChecksums(1);
+  file = join(temporary(), "node.db");
+  open();
+  const [older, newer] = [testVersion(1, bytes("old"), { by: "first writer" }), testVersion(2, bytes("new"))];
+  const heads = [testHead(older), testHead(newer, [{ ...older, by: "second writer" }])];
+  for (const [at, head] of heads.entries()) {
+    const accept = acceptOf("/f", at + 1, { head: headCodec.encode(head), operationId: head.current.operation.random });
+    await store.commit(writes({ accepts: [accept] }));
+  }
+  store.close();
+  flip("accepted", "first writer");
+  const olderHead = (): Uint8Array => store.rowsAfter(0, 1, 1)[0].head;
+  open();
+  expect(olderHead()).toBe(DAMAGED_HEAD);
+  expect(check()).toEqual([]);
+  store.close();
+  open();
+  expect(headCodec.decode(olderHead())).toMatchObject({ current: { version: 1, checksum: older.checksum }, history: [] });
 });
 
 test.each(["/f1500", "/young"])(
