@@ -190,9 +190,9 @@ function deadRemoval(number: NodeNumber, condition: string): string {
   return line([shellCommand`qdfs remove --dead ${nodeName(number)}`, condition]);
 }
 
-/** The command that replaces the DataNode or the machine of this name. */
-export function replacement(name: string, remark: string): string {
-  return line([shellCommand`qdfs replace ${name}`, remark]);
+/** The command that replaces the DataNodes or the machines of these names. */
+export function replacement(names: string | readonly string[], remark: string): string {
+  return line([shellCommand`qdfs replace ${names}`, remark]);
 }
 
 /** The command that replaces DataNodes or machines which may have had the only copies of some writes. */

@@ -25,8 +25,11 @@ import { answering, ledStatus, type Observations } from "./observations.ts";
 const JOINING_MS = 3_600_000;
 export const SALVAGE = `qdfs get -r --consistency eventual / DIR   # only if none of these disks comes back: see ${SALVAGE_RUNBOOK}`;
 
-/** The commands that give up these DataNodes. If data may be lost, all failed ones must be replaced together. */
-export function replaceHints(observations: Observations, lost: readonly NodeNumber[]): readonly string[] {
+/**
+ * The commands that give up these DataNodes. All failed ones must be replaced together if data may be lost, or if the SuperNodes
+ * have lost their majority with them.
+ */
+export function replaceHints(observations: Observations, lost: readonly NodeNumber[], lacksMajority: boolean): readonly string[] {
   const { map } = observations;
   const live = answering(observations);
   const silent = new Set(map.nodes.flatMap(({ number }) => (live.has(number) ? [] : [number])));
@@ -38,11 +41,16 @@ export function replaceHints(observations: Observations, lost: readonly NodeNumb
   const outcome = outcomeOf(map, live);
   // `qdfs replace` refuses to give up the last replica of a partition.
   if (outcome.lost.length > 0) return [SALVAGE];
+  const names = [...new Set([...silent].filter((number) => !deadOf(map).has(number)).map(nameOf))];
   if (!survivorsSufficeByMap(observations)) {
-    const names = [...new Set([...silent].filter((number) => !deadOf(map).has(number)).map(nameOf))];
     const canRecover = (!hasSeveral(map) || machinesIn(map).length === 1) && outcome.unreadable.length > 0;
     return [replacementWithLoss(names), ...(canRecover ? [RECOVERY_WITH_LOSS] : [])];
   }
+  if (lacksMajority && names.length > 1)
+    return [
+      replacement(names, "only if all these disks are lost, after you have mounted empty ones"),
+      ...withoutSpareHints(observations),
+    ];
   const staying = placeable(map).filter(({ number }) => live.has(number));
   const canShrink = ledStatus(observations) !== undefined && staying.length >= map.policy.n;
   const hints = lost.flatMap((number) => {

@@ -84,3 +84,12 @@ test("most DataNodes decide, and only the package's own units get into commands"
   expect(commonLaunch([other, PACKAGED, PACKAGED])).toEqual(PACKAGED);
   expect(commonLaunch([other])).toEqual({ listed: false, unit: "" });
 });
+
+test("disks that held most SuperNodes are replaced by one command, because each alone would be refused", () => {
+  const replacements = (away, leader) => {
+    const world = { nodes: 7, n: 7, w: 4, r: 4, hosts: Array(7).fill("h1"), at: Array(5).fill("h1"), dead: [1, 2, 3] };
+    return commands(PACKAGED, { ...world, away, leader }).filter((line) => line.startsWith("qdfs replace"));
+  };
+  expect(replacements([1, 2, 3], 0)).toEqual(["qdfs replace dn-1 dn-2 dn-3"]);
+  expect(replacements([1, 2], 3)).toEqual(["qdfs replace dn-1", "qdfs replace dn-2", "qdfs replace dn-3"]);
+});
