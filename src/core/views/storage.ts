@@ -15,7 +15,7 @@ import { formatLagging } from "../cluster/health/lagging.ts";
 import { isLeaderless } from "../cluster/map/supernodes.ts";
 import type { SetStorageReply, StatusReply, StorageScheme, StorageStatus } from "../wire/generated/messages.ts";
 
-export const DIRECT_SHARDS = "clients write shards directly, and the DataNodes check the parity";
+export const DIRECT_SHARDS = "clients write shards directly, and the parity is checked before a put is acknowledged";
 
 export function schemeRow(scheme: StorageScheme): object {
   const { k, dropCopiesAfterMs, directShards = false, dropsCopiesForSpace = false } = scheme;

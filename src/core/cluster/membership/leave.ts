@@ -171,7 +171,8 @@ function requireEnough(map: ClusterMap, node: Node): void {
   const without = stopsWrites ? ". To continue with fewer copies instead, see `qdfs recover --dry-run`" : "";
   // A store with more than three copies has room to shrink. One with a DataNode that is down should first get that back.
   const mayShrink = n > REPLICAS_DEFAULT && up.length >= REPLICAS_DEFAULT && up.length === staying.length;
-  const fewer = mayShrink ? `. Or, to keep fewer copies, first run: ${formatFewerCopies(map, [node.number], up.length)}` : "";
+  const shrinking = formatFewerCopies(map, [node.number], up.length);
+  const fewer = mayShrink ? `. Or, to keep fewer copies, which may survive fewer failed disks, first run: ${shrinking}` : "";
   throw new QdfsError("CLUSTER_WAITING", `without ${nodeName(node.number)}, ${left}. Start another one first`, {
     hint: `\`qdfs doctor\` prints the command that adds or starts a DataNode in this store${without || fewer}`,
     need: n,
