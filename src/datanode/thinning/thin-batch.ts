@@ -108,7 +108,9 @@ export class ThinBatch {
     this.#steps.push({ ...step, shard });
   }
 
-  /** No repair rewrites the damaged head in the row of an older version, so the file's present head says what that row holds. */
+  /**
+   * Only the next scrub rewrites a damaged head in an older version's row. Until then, the file's head says what the row holds.
+   */
   #versionOfDamaged({ path, sequence }: Row): Version | undefined {
     const { replica, store } = this.#parts;
     const head = readableHead(replica.accepted(path).head);
