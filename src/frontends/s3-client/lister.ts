@@ -12,8 +12,6 @@ export interface ListingRequest {
   readonly prefix: string;
   readonly withVersions: boolean;
   readonly pageMax?: number | undefined;
-  /** Asks for MinIO's extension of version 2, which adds each object's metadata and tags. */
-  readonly withMetadata?: boolean;
 }
 
 interface Dialect {
@@ -94,13 +92,12 @@ export class Lister {
     throw refusal;
   }
 
-  #get({ prefix, withVersions, pageMax, withMetadata }: ListingRequest, position: string, dialect: Dialect): Promise<XmlNode> {
+  #get({ prefix, withVersions, pageMax }: ListingRequest, position: string, dialect: Dialect): Promise<XmlNode> {
     const isVersion2 = position === "" ? dialect.isVersion2 : !position.startsWith(MARKER);
     const parameters = [
       position,
       dialect.isEncoded && "encoding-type=url",
       pageMax !== undefined && `max-keys=${pageMax}`,
-      withMetadata && isVersion2 && "metadata=true",
       `prefix=${uriEncoded(prefix)}`,
       withVersions ? "versions" : isVersion2 && "list-type=2",
     ];

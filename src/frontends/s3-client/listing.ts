@@ -4,7 +4,7 @@
  */
 
 import { uriEncoded } from "../../core/base/uri.ts";
-import { type Origin, TAGGING } from "../s3-protocol/attributes.ts";
+import type { Origin } from "../s3-protocol/attributes.ts";
 import type { XmlNode } from "../s3-protocol/parse-xml.ts";
 import { wrongAnswer } from "./connection.ts";
 import { parseEtag } from "./etag.ts";
@@ -25,10 +25,6 @@ export interface RemoteObject {
   readonly isLatest?: boolean | undefined;
   /** The IDs and times that it had before it was copied to the service. Listings do not have them. */
   readonly origins?: readonly Origin[];
-  /**
-   * Its metadata and tags as request headers, if MinIO has listed them. They lack `expires`, which changes only with its time.
-   */
-  readonly listedHeaders?: ReadonlyMap<string, string> | undefined;
 }
 
 export interface Page {
@@ -152,16 +148,7 @@ function objectIn(isEncoded: boolean, node: XmlNode, prefix: string): RemoteObje
     etag: parseEtag(node.textOf("ETag")),
     modifiedAt: node.textOf("LastModified") ?? "",
     ...(storageClass !== "STANDARD" && { storageClass }),
-    ...listedHeadersIn(node),
   };
-}
-
-/** Old releases of MinIO list metadata without tags. Those that have the element Internal list both. */
-function listedHeadersIn(node: XmlNode): Pick<RemoteObject, "listedHeaders"> {
-  const metadata = node.first("UserMetadata");
-  if (metadata === undefined || node.first("Internal") === undefined) return {};
-  const headers = new Map(metadata.children.map(({ name, text }) => [name.toLowerCase(), text]));
-  return { listedHeaders: headers.set(TAGGING, node.textOf("UserTags") ?? "") };
 }
 
 /** Some services ignore the request to encode keys. This searches all elements of the page, so do not call it for each key. */

@@ -2,15 +2,7 @@
 
 import type { IncomingMessage } from "node:http";
 import * as v from "valibot";
-import {
-  codeOf,
-  type Details,
-  type ErrorCode,
-  ignoreFailure,
-  messageOf,
-  QdfsError,
-  withDetails,
-} from "../../core/base/errors.ts";
+import { codeOf, type Details, type ErrorCode, messageOf, QdfsError, withDetails } from "../../core/base/errors.ts";
 import { uriEncoded } from "../../core/base/uri.ts";
 import { isCustomerKeyRefusal } from "../../core/register/customer-key.ts";
 import { taggingIn } from "../s3-protocol/attributes.ts";
@@ -94,16 +86,6 @@ export class RemoteBucket implements SourceBucket {
    */
   list(prefix: string, withVersions: boolean, pageMax?: number): AsyncIterable<readonly RemoteObject[]> {
     return groupByKey(this.#lister.pages({ prefix, withVersions, pageMax }));
-  }
-
-  /** MinIO silently leaves out the tags that the key may not read, so this asks for those of the first object. */
-  async *listWithHeaders(prefix: string): AsyncGenerator<readonly RemoteObject[]> {
-    let seesTags: boolean | undefined;
-    for await (const group of groupByKey(this.#lister.pages({ prefix, withVersions: false, withMetadata: this.isMinio }))) {
-      const [first] = group;
-      if (first?.listedHeaders !== undefined) seesTags ??= (await this.tags(first).catch(ignoreFailure)) !== undefined;
-      yield seesTags === false ? group.map((object) => ({ ...object, listedHeaders: undefined })) : group;
-    }
   }
 
   /** Undefined: the bucket has no such setting. */

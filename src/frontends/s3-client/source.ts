@@ -43,8 +43,6 @@ export interface SourceBucket {
    * The keys may come in any order, but each one that is out of UTF-8 order costs a read at the cluster.
    */
   list(prefix: string, withVersions: boolean): AsyncIterable<readonly RemoteObject[]>;
-  /** Like `list` without versions, but the objects have `listedHeaders` where the service can tell them. */
-  listWithHeaders?(prefix: string): AsyncIterable<readonly RemoteObject[]>;
   /** Passes a listed version to `work`. It may do so again if `work` fails. */
   read(object: RemoteObject, work: (opened: OpenedObject) => Promise<void>): Promise<void>;
   /** The headers that `read` would pass on. */

@@ -140,8 +140,7 @@ async function copyAll(
     onDone: context.onCopied,
   };
   const unlisted = options.deletes ? new Map<Path, number>() : undefined;
-  const withHeaders = hasVersions || job.wasEmpty ? undefined : remote.listWithHeaders?.(prefix);
-  const pairs = pairsOf(client, withHeaders ?? remote.list(options.prefix, hasVersions), options, unlisted);
+  const pairs = pairsOf(client, remote.list(options.prefix, hasVersions), options, unlisted);
   const bounds = { ...BOUNDS, count: smallInFlight };
   const weightOf = (pair: Pair): number =>
     weigh(pair) * pair.versions.length <= SMALL_BYTES_MAX ? 0 : Math.max(weigh(pair), BOUNDS.weight / inFlight);

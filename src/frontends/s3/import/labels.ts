@@ -40,10 +40,6 @@ function isMetadata([name]: readonly [string, string]): boolean {
   return (name !== TAGGING && LASTING_HEADERS.includes(name)) || name === REDIRECT || name.startsWith(MINIO_META);
 }
 
-export function hasSameLabels(one: Labelled, other: Labelled): boolean {
-  return LABELS.every((label) => TEXTS[label](one) === TEXTS[label](other));
-}
-
 export function fingerprint(text: string): string {
   return text && checksumOf(Buffer.from(text)).slice(-8);
 }

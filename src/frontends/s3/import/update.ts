@@ -12,11 +12,10 @@ import { isSameEtag, parseEtag } from "../../s3-client/etag.ts";
 import type { RemoteObject } from "../../s3-client/listing.ts";
 import type { SourceBucket } from "../../s3-client/source.ts";
 import { originIn, TAGGING } from "../../s3-protocol/attributes.ts";
-import { S3Error } from "../../s3-protocol/s3-error.ts";
 import { importedAttributes } from "./attributes.ts";
 import { checkEncryption } from "./encrypted.ts";
 import type { ForeignWrites } from "./foreign-writes.ts";
-import { hasSameLabels, type Label, type Relabelling, relabelling } from "./labels.ts";
+import { type Label, type Relabelling, relabelling } from "./labels.ts";
 import type { LastImport } from "./last-import.ts";
 import { timeOf } from "./matching.ts";
 import { type CopyOptions, copyMatcher, copyVersion, missingVersions, taggingAndLock } from "./objects.ts";
@@ -94,7 +93,6 @@ async function relabel(parts: UpdateParts, { path, versions }: Pair, stored: rea
     const object = versions[indexOf(version)];
     if (object === undefined || seen.has(object)) continue;
     seen.add(object);
-    if (isListedAsSame(version, object)) continue;
     const { headers, ...labels } = await compareLabels(parts, path, version, object);
     const counts = (label: Label): boolean => label !== "metadata" || (isCurrent && version === stored[0]);
     for (const label of labels.kept.filter(counts)) kept.add(label);
@@ -104,18 +102,6 @@ async function relabel(parts: UpdateParts, { path, versions }: Pair, stored: rea
       await client.amend(path, storedId(version), headers, { by, bypass: LOCK.MODE in headers });
   }
   return { carried: [...carried], kept: [...kept] };
-}
-
-/** Whether the listing proves that the labels are equal. Whatever looks different is compared with the object's real headers. */
-function isListedAsSame(own: FileVersion, object: RemoteObject): boolean {
-  const [{ listedHeaders }, origin] = [object, originIn(own.headers)];
-  if (listedHeaders === undefined || origin === undefined || timeOf(origin) !== timeOf(object)) return false;
-  try {
-    return hasSameLabels(own, { headers: {}, ...importedAttributes(listedHeaders) });
-  } catch (error) {
-    if (error instanceof S3Error) return false; // the object has tags or headers that no copy can have
-    throw error;
-  }
 }
 
 async function compareLabels(parts: UpdateParts, path: Path, own: FileVersion, object: RemoteObject): Promise<Relabelling> {

@@ -1,12 +1,9 @@
 /** Imports from real services. Those that are not on the PATH are installed from conda-forge. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { once } from "node:events";
 import { mkdirSync, writeFileSync } from "node:fs";
-import { createServer, request } from "node:http";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import {
-  CopyObjectCommand,
   CreateBucketCommand,
   DeleteObjectCommand,
   PutBucketVersioningCommand,
@@ -15,6 +12,7 @@ import {
   S3Client,
 } from "@aws-sdk/client-s3";
 import { Upload } from "@aws-sdk/lib-storage";
+import aws4 from "aws4";
 import { forEachConcurrently } from "../../../../src/core/base/concurrency/parallel.ts";
 import { endWithThisProcess } from "../../../../src/tools/children.ts";
 import { freePort } from "../../../../src/tools/free-port.ts";
@@ -197,47 +195,41 @@ for (const service of SERVICES) {
   );
 }
 
+/** The variables of a session of MinIO that may do everything but read the tags of this object. */
+async function sessionWithoutTagsOf(endpoint: string, object: string): Promise<Record<string, string>> {
+  const Statement = [
+    { Effect: "Allow", Action: "s3:*", Resource: "arn:aws:s3:::*" },
+    { Effect: "Deny", Action: "s3:GetObjectTagging", Resource: `arn:aws:s3:::${object}` },
+  ];
+  const Policy = JSON.stringify({ Version: "2012-10-17", Statement });
+  const body = new URLSearchParams({ Action: "AssumeRole", Version: "2011-06-15", Policy }).toString();
+  const request = { host: new URL(endpoint).host, method: "POST", service: "sts", region: REGION, body };
+  const { headers } = aws4.sign(request, { accessKeyId: KEY, secretAccessKey: SECRET });
+  const answer = await (await fetch(endpoint, { method: "POST", headers, body })).text();
+  const field = (name: string): string => new RegExp(`<${name}>([^<]+)`).exec(answer)?.[1] ?? "";
+  return {
+    AWS_ACCESS_KEY_ID: field("AccessKeyId"),
+    AWS_SECRET_ACCESS_KEY: field("SecretAccessKey"),
+    AWS_SESSION_TOKEN: field("SessionToken"),
+    AWS_REGION: REGION,
+  };
+}
+
 const minio = LONG ? await programOf(SERVICES[0]) : undefined;
-test.if(minio !== undefined)("a later import from MinIO reads only the objects that its listing shows as changed", async () => {
+test.if(minio !== undefined)("a later import from MinIO fails if an object has new tags that its key may not read", async () => {
   await using stack = new AsyncDisposableStack();
   const { client, endpoint } = await start(SERVICES[0], minio ?? "", stack);
-  let read: string[] = [];
-  let hidesTags = false;
-  const proxy = createServer((incoming, answer) => {
-    const { url = "", method, headers } = incoming;
-    if (hidesTags && url.includes("?tagging")) return void answer.writeHead(403).end("<Error><Code>AccessDenied</Code></Error>");
-    if (!url.includes("?tagging")) read.push(...(/^\/old\/([a-z]+)/.exec(url)?.slice(1) ?? []));
-    const onward = request(endpoint + url, { method, headers }, (from) =>
-      from.pipe(answer.writeHead(from.statusCode, from.headers)),
-    );
-    incoming.pipe(onward);
-  });
-  await once(proxy.listen(0, "127.0.0.1"), "listening");
-  stack.defer(() => void proxy.close());
-  const env = { AWS_ACCESS_KEY_ID: KEY, AWS_SECRET_ACCESS_KEY: SECRET, AWS_REGION: REGION };
-  const imported = async () => {
-    read = [];
-    const source = `http://127.0.0.1:${proxy.address().port}/old`;
-    const { copied, updated } = (await cluster.rows(["import", source, "/listed"], { env, timeoutMs: PATIENCE_MS })).at(-1);
-    return { copied, updated, read: [...new Set(read)].sort() };
-  };
-  const labels = { Bucket: "old", ContentType: "a/b", CacheControl: "no-cache", Metadata: { colour: "red" } };
-  const keys = ["expires", "metadata", "same", "tagged", "untagged"];
-  for (const Key of keys) await client.send(new PutObjectCommand({ ...labels, Key, Body: Key, Tagging: "a=b%20c" }));
-  expect(await imported()).toEqual({ copied: 5, updated: 0, read: keys });
-  expect(await imported()).toEqual({ copied: 0, updated: 0, read: [] });
-  hidesTags = true; // the listing of such a key would lack the tags, too
-  await cluster.run(["import", `http://127.0.0.1:${proxy.address().port}/old`, "/listed"], { env });
-  expect([...new Set(read)].sort()).toEqual(keys);
-  hidesTags = false;
+  for (const Key of ["first", "hidden"]) await client.send(new PutObjectCommand({ Bucket: "old", Key, Body: Key }));
+  const command = ["import", `${endpoint}/old`, "/tagged"];
+  const limited = { env: await sessionWithoutTagsOf(endpoint, "old/hidden"), timeoutMs: PATIENCE_MS };
+  expect((await cluster.rows(command, limited)).at(-1)).toMatchObject({ copied: 2 });
 
-  const replace = (Key: string, more: object) =>
-    client.send(new CopyObjectCommand({ ...labels, Key, CopySource: `old/${Key}`, MetadataDirective: "REPLACE", ...more }));
-  const tag = (Key: string, TagSet: { Key: string; Value: string }[]) =>
-    client.send(new PutObjectTaggingCommand({ Bucket: "old", Key, Tagging: { TagSet } }));
-  await replace("expires", { Expires: new Date("2037-01-01") }); // no listing shows this header
-  await replace("metadata", { Metadata: { colour: "blue" } });
-  await tag("tagged", [{ Key: "a", Value: "d" }]);
-  await tag("untagged", []);
-  expect(await imported()).toEqual({ copied: 2, updated: 2, read: keys.filter((key) => key !== "same") });
+  const Tagging = { TagSet: [{ Key: "keep", Value: "forever" }] };
+  await client.send(new PutObjectTaggingCommand({ Bucket: "old", Key: "hidden", Tagging }));
+  const refused = await cluster.run(command, limited);
+  expect(refused.exit).toBeGreaterThan(0);
+  expect(refused.stderr).toContain("hidden");
+
+  const env = { AWS_ACCESS_KEY_ID: KEY, AWS_SECRET_ACCESS_KEY: SECRET, AWS_REGION: REGION };
+  expect((await cluster.rows(command, { env, timeoutMs: PATIENCE_MS })).at(-1)).toMatchObject({ copied: 0, updated: 1 });
 });
