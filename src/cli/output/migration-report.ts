@@ -19,6 +19,10 @@ const LABELS: Readonly<Record<Obstacle["kind"], string>> = {
   drive: "from ",
 };
 
+export function formatObstacle({ kind, name, why }: Obstacle): string {
+  return oneLine(`cannot copy ${name && `${LABELS[kind]}${name}: `}${why}`);
+}
+
 export class MoveReport implements Disposable {
   readonly progress = new MoveProgress();
   readonly #output: Output;
@@ -34,11 +38,11 @@ export class MoveReport implements Disposable {
   }
 
   readonly onObstacle = (obstacle: Obstacle): void => {
-    const { kind, name, why } = obstacle;
+    const { kind } = obstacle;
     const { json, verbose } = this.#output.options;
     if (kind === "object") this.#objects += 1;
     if (kind !== "object" || this.#objects <= OBJECTS_SHOWN_MAX || json || verbose)
-      this.#output.warning(oneLine(`cannot copy ${name && `${LABELS[kind]}${name}: `}${why}`), { cannotCopy: obstacle });
+      this.#output.warning(formatObstacle(obstacle), { cannotCopy: obstacle });
     else if (this.#objects === OBJECTS_SHOWN_MAX + 1) this.#output.notice("… further objects are only counted; -v lists all");
   };
 

@@ -112,7 +112,7 @@ export function gatewaySettingsOf({
     configuredRegion: region,
     domain,
     tls: tlsCert === undefined || tlsKey === undefined ? undefined : { cert: tlsCert, key: tlsKey },
-    corsOrigins: corsOrigin.flatMap((text) => text.split(",")).map(parseOrigin),
+    corsOrigins: corsOrigin.flatMap((text) => text.split(",")).map((text) => parseOrigin(text, "--cors-origin")),
     guessesFormTypes: serverDefaults,
     trustedProxies: trustedProxy.flatMap((text) => text.split(",")).map(parseProxies),
     targets: targetsOf({ webhook, queue }),
@@ -151,8 +151,8 @@ function parseProxies(text: string): string {
 }
 
 /** @throws QdfsError BAD_USAGE */
-function parseOrigin(text: string): string {
+export function parseOrigin(text: string, flag: string): string {
   const { origin, mistake } = typedOrigin(text);
   if (mistake === undefined) return origin;
-  throw new QdfsError("BAD_USAGE", `--cors-origin cannot take ${JSON.stringify(text)}: ${mistake}`);
+  throw new QdfsError("BAD_USAGE", `${flag} cannot take ${JSON.stringify(text)}: ${mistake}`);
 }

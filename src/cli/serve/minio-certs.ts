@@ -14,7 +14,7 @@ interface Certificate {
   readonly tlsKey?: string | undefined;
 }
 
-interface CertificateFlags extends Certificate {
+export interface CertificateFlags extends Certificate {
   readonly certsDir?: string | undefined;
   readonly configDir?: string | undefined;
 }

@@ -11,6 +11,7 @@ import {
 } from "../../frontends/iam/ldap/filters.ts";
 import { normalDn } from "../../frontends/iam/policy/dn.ts";
 import { type Environment, secretOfVariable } from "../../host/local/small-file.ts";
+import { attempt, type OnProblem, throwProblem } from "./minio-problems.ts";
 import { isOff } from "./s3-access.ts";
 import { sessionMsMaxOf } from "./sign-in-settings.ts";
 
@@ -21,51 +22,59 @@ const SETTINGS = `ENABLE SERVER_ADDR SRV_RECORD_NAME SERVER_STARTTLS SERVER_INSE
   GROUP_SEARCH_FILTER USER_DN_ATTRIBUTES STS_EXPIRY COMMENT`.split(/\s+/);
 const ON = /^(on|true|t|1|enabled)$/i;
 
-/** Undefined: LDAP is off. `onRead` gets the name of each variable that is understood. @throws QdfsError BAD_USAGE, LOCAL_FILE */
-export function minioLdapOf(env: Environment, onRead?: (variable: string) => void): LdapConfig | undefined {
-  for (const setting of SETTINGS) onRead?.(PREFIX + setting);
+/** Undefined: LDAP is off. `onRead` gets the name of each variable that is understood. */
+export function minioLdapOf(
+  env: Environment,
+  onRead: (variable: string) => void = () => {},
+  onProblem: OnProblem = throwProblem,
+): LdapConfig | undefined {
+  // Problems never show a value, because it may be a secret.
+  const refuse = (setting: string, rule: string): void =>
+    onProblem(new QdfsError("BAD_USAGE", `${PREFIX}${setting} must be ${rule}`));
+  for (const setting of SETTINGS) onRead(PREFIX + setting);
   const textOf = (variable: string): string | undefined => stripQuotes(env[variable] ?? "").trim() || undefined;
   const read = (setting: string): string | undefined => textOf(PREFIX + setting);
   const isOn = (setting: string): boolean => {
     const value = read(setting) ?? "off";
-    if (!ON.test(value) && !isOff(value)) throw refused(setting, "on or off");
+    if (!ON.test(value) && !isOff(value)) refuse(setting, "on or off");
     return !isOff(value);
   };
   const basesOf = (setting: string): readonly string[] => {
     const bases = (read(setting) ?? "").split(/(?<!\\);/).flatMap((base) => base.trim() || []);
-    if (bases.length > 0 && bases.every((base) => normalDn(base) !== undefined)) return bases;
-    throw refused(setting, 'a DN such as ou=people,dc=example,dc=org, or several with ";" between them');
+    if (bases.length === 0 || bases.some((base) => normalDn(base) === undefined))
+      refuse(setting, 'a DN such as ou=people,dc=example,dc=org, or several with ";" between them');
+    return bases;
   };
   if (read("ENABLE") === undefined ? isOff(read("SERVER_ADDR") ?? "off") : !isOn("ENABLE")) return undefined;
   const address = parseServerAddress(read("SERVER_ADDR") ?? "");
-  if (address === undefined) throw refused("SERVER_ADDR", ADDRESS_RULE);
+  if (address === undefined) refuse("SERVER_ADDR", ADDRESS_RULE);
   const srvRecord = (["on", "ldap", "ldaps"] as const).find((name) => name === read("SRV_RECORD_NAME"));
-  if (srvRecord === undefined && !isOff(read("SRV_RECORD_NAME") ?? "off")) throw refused("SRV_RECORD_NAME", "ldap, ldaps or on");
+  if (srvRecord === undefined && !isOff(read("SRV_RECORD_NAME") ?? "off")) refuse("SRV_RECORD_NAME", "ldap, ldaps or on");
   const userFilter = withParentheses(read("USER_DN_SEARCH_FILTER") ?? "");
-  if (!isUserFilter(userFilter)) throw refused("USER_DN_SEARCH_FILTER", USER_FILTER_RULE);
+  if (!isUserFilter(userFilter)) refuse("USER_DN_SEARCH_FILTER", USER_FILTER_RULE);
   const hasGroups = (read("GROUP_SEARCH_FILTER") ?? read("GROUP_SEARCH_BASE_DN")) !== undefined;
   const groupFilter = hasGroups ? withParentheses(read("GROUP_SEARCH_FILTER") ?? "") : undefined;
-  if (groupFilter !== undefined && !isGroupFilter(groupFilter)) throw refused("GROUP_SEARCH_FILTER", GROUP_FILTER_RULE);
-  onRead?.("MINIO_STS_DURATION");
+  if (groupFilter !== undefined && !isGroupFilter(groupFilter)) refuse("GROUP_SEARCH_FILTER", GROUP_FILTER_RULE);
+  onRead("MINIO_STS_DURATION");
   return {
-    host: address.host,
-    port: address.port ?? 636,
+    host: address?.host ?? "",
+    port: address?.port ?? 636,
     srvRecord,
-    tls: isOn("SERVER_STARTTLS") ? "starttls" : isOn("SERVER_INSECURE") ? "off" : "ldaps",
+    tls: tlsOf(isOn("SERVER_STARTTLS"), isOn("SERVER_INSECURE")),
     authorities: [],
     skipsVerify: isOn("TLS_SKIP_VERIFY"),
     bindDn: read("LOOKUP_BIND_DN") ?? "",
-    bindPassword: secretOfVariable(`${PREFIX}LOOKUP_BIND_PASSWORD`, env) ?? "",
+    bindPassword: attempt(onProblem, () => secretOfVariable(`${PREFIX}LOOKUP_BIND_PASSWORD`, env)) ?? "",
     userBases: basesOf("USER_DN_SEARCH_BASE_DN"),
     userFilter,
     groupBases: hasGroups ? basesOf("GROUP_SEARCH_BASE_DN") : [],
     groupFilter,
-    sessionMsMax: sessionMsMaxOf(textOf("MINIO_STS_DURATION")),
+    sessionMsMax: attempt(onProblem, () => sessionMsMaxOf(textOf("MINIO_STS_DURATION"))) ?? 0,
     isFromMinio: true,
   };
 }
 
-/** Errors never show a value, because it may be a secret. */
-function refused(setting: string, rule: string): QdfsError {
-  return new QdfsError("BAD_USAGE", `${PREFIX}${setting} must be ${rule}`);
+function tlsOf(usesStartTls: boolean, isInsecure: boolean): LdapConfig["tls"] {
+  if (usesStartTls) return "starttls";
+  return isInsecure ? "off" : "ldaps";
 }

@@ -3,6 +3,7 @@ import { QdfsError } from "../../core/base/errors.ts";
 import { stripQuotes } from "../../core/base/text.ts";
 import { commaList, minioRoleArnOf, type ProviderConfig } from "../../frontends/iam/oidc/config.ts";
 import type { Environment } from "../../host/local/small-file.ts";
+import { attempt, type OnProblem } from "./minio-problems.ts";
 import { isWebUrl, NAME_RULE, PROVIDER_NAME, URL_RULE } from "./oidc-file.ts";
 import { isOff } from "./s3-access.ts";
 import { sessionMsMaxOf } from "./sign-in-settings.ts";
@@ -19,13 +20,17 @@ const DEFAULT_CLAIM = "policy";
 /** The values of one provider's variables, by setting. */
 type Values = Partial<Record<string, string>>;
 
-/** `onRead` gets the name of each variable that is understood. @throws QdfsError BAD_USAGE */
+/** Reports a problem of one provider's variable. It never shows the value, which may be a secret. */
+type Refuse = (setting: string, why: string) => void;
+
+/** `onRead` gets the name of each variable that is understood. */
 export function minioProvidersOf(
   env: Environment,
-  onRead?: (variable: string) => void,
+  onRead: (variable: string) => void,
+  onProblem: OnProblem,
 ): { readonly providers: readonly ProviderConfig[]; readonly notices: readonly string[] } {
   const read = (variable: string): string | undefined => {
-    onRead?.(variable);
+    onRead(variable);
     return stripQuotes(env[variable] ?? "").trim() || undefined;
   };
   const bySuffix = new Map<string, Values>();
@@ -38,10 +43,15 @@ export function minioProvidersOf(
   }
   const page = stripQuotes(env.MINIO_BROWSER_REDIRECT_URL ?? "").trim();
   const callback = isWebUrl(page) ? `${page.replace(/\/+$/, "")}/oauth_callback` : undefined;
-  const enabled = [...bySuffix].filter(([suffix, values]) => isEnabled(suffix, values));
-  const providers = enabled.map(([suffix, values]) =>
-    providerOf(suffix, values, callback, sessionMsMaxOf(read("MINIO_STS_DURATION"))),
-  );
+  const refuser =
+    (suffix: string): Refuse =>
+    (setting, why) =>
+      onProblem(new QdfsError("BAD_USAGE", `MINIO_IDENTITY_OPENID_${setting}${suffix} ${why}`));
+  const enabled = [...bySuffix].filter(([suffix, values]) => isEnabled(values, refuser(suffix)));
+  const providers = enabled.map(([suffix, values]) => ({
+    ...providerOf(suffix.slice(1) || DEFAULT_NAME, values, callback, refuser(suffix)),
+    sessionMsMax: attempt(onProblem, () => sessionMsMaxOf(read("MINIO_STS_DURATION"))) ?? 0,
+  }));
   const notices = providers
     .filter(({ rolePolicies }) => rolePolicies.length > 0)
     .map((one) => `the provider ${one.name} has the role ${minioRoleArnOf(one)}`);
@@ -50,24 +60,27 @@ export function minioProvidersOf(
   return { providers, notices };
 }
 
-function isEnabled(suffix: string, values: Values): boolean {
-  if (values.ENABLE !== undefined) return isOn("ENABLE", suffix, values);
+function isEnabled(values: Values, refuse: Refuse): boolean {
+  if (values.ENABLE !== undefined) return isOn("ENABLE", values, refuse);
   return [values.CONFIG_URL, values.CLIENT_ID, values.CLIENT_SECRET].some((value) => value !== undefined && !isOff(value));
 }
 
-function providerOf(suffix: string, values: Values, callback: string | undefined, sessionMsMax: number): ProviderConfig {
+function providerOf(
+  name: string,
+  values: Values,
+  callback: string | undefined,
+  refuse: Refuse,
+): Omit<ProviderConfig, "sessionMsMax"> {
   const { CONFIG_URL = "", CLIENT_ID, REDIRECT_URI, ROLE_POLICY, CLAIM_PREFIX = "", CLAIM_NAME = DEFAULT_CLAIM } = values;
-  const name = suffix.slice(1) || DEFAULT_NAME;
-  if (!PROVIDER_NAME.test(name)) throw refused("CONFIG_URL", suffix, `cannot be honoured: ${NAME_RULE}`);
-  if (!isWebUrl(CONFIG_URL)) throw refused("CONFIG_URL", suffix, `must be ${URL_RULE}`);
-  if (CLIENT_ID === undefined) throw refused("CLIENT_ID", suffix, "must be set, because tokens must be issued for that client");
-  if (REDIRECT_URI !== undefined && !isWebUrl(REDIRECT_URI)) throw refused("REDIRECT_URI", suffix, `must be ${URL_RULE}`);
-  if (ROLE_POLICY !== undefined && CLAIM_NAME !== DEFAULT_CLAIM)
-    throw refused("ROLE_POLICY", suffix, "cannot be combined with a claim name");
+  if (!PROVIDER_NAME.test(name)) refuse("CONFIG_URL", `cannot be honoured: ${NAME_RULE}`);
+  if (!isWebUrl(CONFIG_URL)) refuse("CONFIG_URL", `must be ${URL_RULE}`);
+  if (CLIENT_ID === undefined) refuse("CLIENT_ID", "must be set, because tokens must be issued for that client");
+  if (REDIRECT_URI !== undefined && !isWebUrl(REDIRECT_URI)) refuse("REDIRECT_URI", `must be ${URL_RULE}`);
+  if (ROLE_POLICY !== undefined && CLAIM_NAME !== DEFAULT_CLAIM) refuse("ROLE_POLICY", "cannot be combined with a claim name");
   return {
     name,
     configUrl: CONFIG_URL,
-    clientId: CLIENT_ID,
+    clientId: CLIENT_ID ?? "",
     clientSecret: values.CLIENT_SECRET,
     policyClaim: ROLE_POLICY === undefined ? CLAIM_PREFIX + CLAIM_NAME : undefined,
     rolePolicies: commaList(ROLE_POLICY ?? ""),
@@ -76,19 +89,13 @@ function providerOf(suffix: string, values: Values, callback: string | undefined
     hasButton: true,
     displayName: values.DISPLAY_NAME,
     scopes: commaList(values.SCOPES ?? ""),
-    redirectUri: REDIRECT_URI ?? (isOn("REDIRECT_URI_DYNAMIC", suffix, values) ? undefined : callback),
-    usesUserInfo: isOn("CLAIM_USERINFO", suffix, values),
-    sessionMsMax,
+    redirectUri: REDIRECT_URI ?? (isOn("REDIRECT_URI_DYNAMIC", values, refuse) ? undefined : callback),
+    usesUserInfo: isOn("CLAIM_USERINFO", values, refuse),
   };
 }
 
-function isOn(setting: string, suffix: string, values: Values): boolean {
+function isOn(setting: string, values: Values, refuse: Refuse): boolean {
   const value = values[setting] ?? "off";
-  if (!ON.test(value) && !isOff(value)) throw refused(setting, suffix, "must be on or off");
+  if (!ON.test(value) && !isOff(value)) refuse(setting, "must be on or off");
   return !isOff(value);
-}
-
-/** Errors never show a value, because it may be a secret. */
-function refused(setting: string, suffix: string, why: string): QdfsError {
-  return new QdfsError("BAD_USAGE", `MINIO_IDENTITY_OPENID_${setting}${suffix} ${why}`);
 }

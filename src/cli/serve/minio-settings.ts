@@ -3,7 +3,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf, QdfsError } from "../../core/base/errors.ts";
-import { stripQuotes } from "../../core/base/text.ts";
+import { andList, stripQuotes } from "../../core/base/text.ts";
 import { isVolumeEntry } from "../../core/base/volume-entries.ts";
 import { arnOf, targetId } from "../../core/bucket-settings/notification-rules.ts";
 import { isWildcard } from "../../core/cluster/map/hosts.ts";
@@ -20,6 +20,7 @@ import { KMS_VARIABLES, type MinioKms, minioKmsOf } from "./minio-encryption.ts"
 import { minioLdapOf } from "./minio-ldap.ts";
 import { minioProvidersOf } from "./minio-openid.ts";
 import { parseMinioOptions } from "./minio-options.ts";
+import { attempt, type OnProblem, throwProblem } from "./minio-problems.ts";
 import { parseParity, STORAGE_CLASS_VARIABLE } from "./minio-storage-class.ts";
 import { minioTargetsOf } from "./minio-targets.ts";
 import { isOff, MINIO_KEY_VARIABLES, requireRootAccess, withoutImageDefaults } from "./s3-access.ts";
@@ -88,8 +89,8 @@ export interface MinioSettings {
   readonly notices: readonly string[];
 }
 
-/** @throws QdfsError BAD_USAGE: a variable asks for something that qdfs cannot do */
-export function minioSettingsOf(all: Environment): MinioSettings {
+/** `onProblem` learns of each variable that is malformed, or asks for something that qdfs cannot do. */
+export function minioSettingsOf(all: Environment, onProblem: OnProblem = throwProblem): MinioSettings {
   const env = withoutImageDefaults(all);
   const unread = new Set(Object.keys(env).filter((name) => name.startsWith("MINIO_") && env[name] && !SERVICE_LINK.test(name)));
   const read = (...names: readonly string[]): string | undefined => {
@@ -97,18 +98,14 @@ export function minioSettingsOf(all: Environment): MinioSettings {
     return names.map((name) => stripQuotes(env[name] ?? "")).find(Boolean);
   };
   read(...KMS_VARIABLES, "MINIO_CONFIG_ENV_FILE", "MINIO_SCHEME", "MINIO_SCHEME_FILE");
-  const openId = minioProvidersOf(env, read);
-  const ldap = minioLdapOf(env, read);
+  const openId = minioProvidersOf(env, read, onProblem);
+  const ldap = minioLdapOf(env, read, onProblem);
   const notify = minioTargetsOf(env, read);
-  if (notify.problems.length > 0) throw new QdfsError("BAD_USAGE", notify.problems.join("; "));
-  for (const name of unread) {
-    const why = isOff(env[name]) ? undefined : REFUSED.find(([names]) => names.test(name))?.[1];
-    if (why !== undefined) throw new QdfsError("BAD_USAGE", `${name} cannot be honoured: ${why}. Unset it to start without`);
-  }
-  requireRootAccess(env);
+  for (const text of notify.problems) onProblem(new QdfsError("BAD_USAGE", text));
+  attempt(onProblem, () => requireRootAccess(env));
   read("MINIO_API_ROOT_ACCESS", ...MINIO_KEY_VARIABLES.flat().flatMap((name) => [name, `${name}_FILE`]));
   read("MINIO_OPTS");
-  const options = parseMinioOptions(env.MINIO_OPTS);
+  const options = attempt(onProblem, () => parseMinioOptions(env.MINIO_OPTS));
   const address = (option: string | undefined, name: string, portName: string) => {
     const [port, whole] = [read(portName), read(name)];
     return option ?? whole ?? (port && `:${port}`);
@@ -128,11 +125,11 @@ export function minioSettingsOf(all: Environment): MinioSettings {
     volumes: read("MINIO_ARGS", "MINIO_VOLUMES", "MINIO_ENDPOINTS")?.match(/\S+/g) ?? undefined,
     dataDir: read("MINIO_DATA_DIR")?.match(/\S+/g) ?? undefined,
     formerVolumes: read("MINIO_VOLUMES", "MINIO_DATA_DIR")?.match(/\S+/g) ?? undefined,
-    address: address(options.address, "MINIO_ADDRESS", "MINIO_API_PORT_NUMBER"),
-    consoleAddress: address(options.consoleAddress, "MINIO_CONSOLE_ADDRESS", "MINIO_CONSOLE_PORT_NUMBER"),
+    address: address(options?.address, "MINIO_ADDRESS", "MINIO_API_PORT_NUMBER"),
+    consoleAddress: address(options?.consoleAddress, "MINIO_CONSOLE_ADDRESS", "MINIO_CONSOLE_PORT_NUMBER"),
     ...readScheme(env),
     certsDir: read("MINIO_CERTS_DIR"),
-    optionsCertsDir: options.certsDir,
+    optionsCertsDir: options?.certsDir,
     noConsole: isOff(read("MINIO_BROWSER")),
     publicEndpoint: url("MINIO_SERVER_URL", false)?.origin,
     consoleUrl: !isOff(read("MINIO_BROWSER_REDIRECT")) && url("MINIO_BROWSER_REDIRECT_URL", true)?.href,
@@ -140,17 +137,18 @@ export function minioSettingsOf(all: Environment): MinioSettings {
     domain: domainsOf(read("MINIO_DOMAIN"), env),
     publicMetrics: read("MINIO_PROMETHEUS_AUTH_TYPE")?.toLowerCase() === "public",
     corsOrigin: read("MINIO_API_CORS_ALLOW_ORIGIN") ?? "*",
-    buckets: buckets.map(asBucketFlag),
+    buckets: buckets.flatMap((text) => attempt(onProblem, () => asBucketFlag(text)) ?? []),
     targets: notify.targets,
     providers: openId.providers,
     ldap,
-    kms: minioKmsOf(env),
+    kms: attempt(onProblem, () => minioKmsOf(env)),
     parity,
   };
+  const ignored = refuseUnknown([...unread].sort(), env, onProblem);
   const notices = [
     ...malformed,
     ...openId.notices,
-    ...(unread.size > 0 ? [`these variables have no effect on qdfs: ${[...unread].sort().join(", ")}`] : []),
+    ...(ignored.length > 0 ? [`these variables have no effect on qdfs: ${ignored.join(", ")}`] : []),
     ...settings.targets.map(
       (target) => `buckets can notify ${kindOf(target).describe(target.settings)} as ${arnOf(targetId(target))}`,
     ),
@@ -161,6 +159,18 @@ export function minioSettingsOf(all: Environment): MinioSettings {
       ),
   ];
   return { ...settings, notices };
+}
+
+/** Reports one problem for each feature that qdfs lacks. Returns the other variables, which are harmless. */
+function refuseUnknown(unread: readonly string[], env: Environment, onProblem: OnProblem): readonly string[] {
+  const byReason = Map.groupBy(unread, (name) =>
+    isOff(env[name]) ? undefined : REFUSED.find(([names]) => names.test(name))?.[1],
+  );
+  for (const [why, names] of byReason) {
+    const advice = `Unset ${names.length === 1 ? "it" : "them"} to start without`;
+    if (why !== undefined) onProblem(new QdfsError("BAD_USAGE", `${andList(names)} cannot be honoured: ${why}. ${advice}`));
+  }
+  return byReason.get(undefined) ?? [];
 }
 
 function readScheme(env: Environment): Pick<MinioSettings, "scheme" | "schemeProblem"> {
@@ -191,8 +201,13 @@ function asBucketFlag(text: string): string {
   return flag;
 }
 
+export interface ListenAddress {
+  readonly host?: string | undefined;
+  readonly port?: string;
+}
+
 /** `[HOST]:PORT`. The host may be missing. @throws QdfsError BAD_USAGE */
-export function parseListenAddress(text: string | undefined, flag: string): { host?: string | undefined; port?: string } {
+export function parseListenAddress(text: string | undefined, flag: string): ListenAddress {
   if (text === undefined) return {};
   const [, bracketed, plain, port] = /^(?:\[([\da-f:.]+)\]|([\w.-]*)):(\d{1,5})$/i.exec(stripQuotes(text)) ?? [];
   if (port !== undefined && Number(port) <= PORT_MAX) return { host: bracketed ?? (plain || undefined), port };
@@ -209,11 +224,15 @@ export function chooseListenAddress(
   typed: string | undefined,
   ofVariables: string | undefined,
   host: string | undefined,
-): ReturnType<typeof parseListenAddress> {
-  const address = parseListenAddress(typed ?? ofVariables, flag);
+): ListenAddress {
+  const address = parseListenAddress(typed ?? ofVariables, typed === undefined ? variableOfFlag(flag) : flag);
   return typed === undefined && host !== undefined && isWildcard(address.host ?? host)
     ? { ...address, host: undefined }
     : address;
+}
+
+function variableOfFlag(flag: string): string {
+  return `MINIO_${flag.slice(2).toUpperCase().replaceAll("-", "_")} (or ${flag} in MINIO_OPTS)`;
 }
 
 /** Whether the arguments name several directories or machines, or one directory of a cluster that has several. */

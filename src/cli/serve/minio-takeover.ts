@@ -23,12 +23,13 @@ import { type PrepareFlags, prepareRateOf } from "../flags/prepare-flags.ts";
 import { MoveReport } from "../output/migration-report.ts";
 import type { Output } from "../output/output.ts";
 import { reportPreparation } from "../output/preparation-report.ts";
+import { type OverridingFlags, setupOf } from "./minio-check.ts";
 import { minioKey } from "./s3-access.ts";
 import type { StartedCluster } from "./started-cluster.ts";
 
 const WATCH_INTERVAL_MS = 5_000;
 
-export interface TakeoverFlags extends VolumeFlags, PrepareFlags {
+export interface TakeoverFlags extends VolumeFlags, PrepareFlags, Pick<OverridingFlags, "corsOrigin" | "region"> {
   readonly kmsKey: Uint8Array | undefined;
   readonly compat?: boolean;
 }
@@ -89,7 +90,14 @@ export class MinioTakeover {
   #partsOf({ front, runtime, signal }: StartedCluster, client: Client, { progress, onObstacle }: MoveReport): VolumeParts {
     const { kmsKey, leaveOut: leavesOut, compat } = this.#flags;
     const { targets, providers, ldap } = front?.s3 ?? {};
-    const services = { kmsKey, targets, providers, ldap, canEncrypt: canEncrypt(client.map) };
+    const services = {
+      ...setupOf(this.#flags, process.env),
+      kmsKey,
+      targets,
+      providers,
+      ldap,
+      canEncrypt: canEncrypt(client.map),
+    };
     const minio = { rootUser: minioKey()?.accessKey, hasRandomEtags: compat === false };
     return { ...services, ...minio, runtime, pace: new Pace(signal), progress, onObstacle, output: this.#output, leavesOut };
   }

@@ -20,7 +20,7 @@ export const MINIO_KEY_VARIABLES = [
 /** Where Docker puts secrets. MinIO looks for its files there. */
 const DOCKER_SECRETS = "/run/secrets";
 
-interface KeyFlags {
+export interface KeyFlags {
   readonly s3AccessKeyFile?: string | undefined;
   readonly s3SecretKeyFile?: string | undefined;
 }

@@ -11,7 +11,6 @@ import type { Users } from "../../frontends/iam/users/model.ts";
 import { uncarriedSettings } from "../../frontends/s3/import/settings.ts";
 import { asLocalFailure } from "../local/local-failure.ts";
 import { type BucketRecord, parseBucketRecord } from "./bucket-record.ts";
-import type { Services } from "./bucket-services.ts";
 import { requirePartFiles } from "./content.ts";
 import { bucketRecordPath, Fingerprint, lastRunOf, SERVER_CONFIG } from "./directory.ts";
 import type { Drives } from "./drives.ts";
@@ -24,7 +23,8 @@ import type { Pace } from "./pace.ts";
 import { requireAllPools } from "./pools.ts";
 import type { PreparedContent } from "./prepared-content.ts";
 import { type Amount, type MoveProgress, sumOf } from "./progress.ts";
-import { checkServerConfig, type StoredSetup } from "./server-config.ts";
+import { checkServerConfig, readServerConfig, type StoredSetup, serverWarningsOf } from "./server-config.ts";
+import type { ServerSetup } from "./server-setup.ts";
 import { changedMeanwhile, DirectoryBucket } from "./source-bucket.ts";
 import { recordIn, requireStorable, type StoredObject } from "./stored-object.ts";
 import { reasonOf, unsupported } from "./unreadable.ts";
@@ -39,7 +39,7 @@ import type { StoredContent } from "./xl-meta.ts";
 const BATCH_ITEMS = 256;
 const READERS = 4;
 
-export interface SurveyParts extends Services, LiveParts, EtagRules {
+export interface SurveyParts extends ServerSetup, LiveParts, EtagRules {
   readonly root: string;
   /** Called for each object and record that enters the inventory, and for each key that is gone. */
   readonly onVoted?: (path: string, object: VotedObject) => void;
@@ -66,6 +66,8 @@ export interface Survey {
   readonly users: Users;
   /** What changes for the users, beyond their policies. */
   readonly userWarnings: readonly string[];
+  /** What changes about the server, although it is no obstacle. */
+  readonly serverWarnings: readonly string[];
   /** The records of users and settings that were read. They follow the objects in the inventory. */
   readonly records: readonly Item[];
   /** The versions whose content is in separate files. */
@@ -109,6 +111,8 @@ class MetadataPass {
     await requireAllPools(drives, onObstacle);
     reportMissingDrives(drives, onObstacle);
     progress.begin("reading MinIO's metadata");
+    // The settings come first, so that they can be corrected while the objects are still being read.
+    const stored = await this.#checkServer();
     const buckets: SurveyedBucket[] = [];
     for (const bucket of votedBuckets(drives)) {
       const { name, isLink, verdict } = bucket;
@@ -118,7 +122,6 @@ class MetadataPass {
       else if (!isLink) await this.#skipBucket(bucket);
     }
     const fingerprint = this.#fingerprint.finish();
-    const stored = await this.#checkServer();
     const usesLdap = this.#parts.ldap?.isFromMinio || stored.usesLdap;
     const userWarnings: string[] = [];
     const onWarning = (text: string): void => void userWarnings.push(text);
@@ -133,6 +136,7 @@ class MetadataPass {
       buckets,
       users,
       userWarnings,
+      serverWarnings: serverWarningsOf(stored, this.#parts),
       records: this.#records,
       ...counts,
       hasEncryptedObjects: this.#hasEncryptedObjects,
@@ -179,12 +183,8 @@ class MetadataPass {
   async #checkServer(): Promise<StoredSetup> {
     const { drives, onObstacle } = this.#parts;
     try {
-      const record = await readSteadily(this.#parts, SERVER_CONFIG, async () => {
-        const object = readVoted(drives, SERVER_CONFIG);
-        return isGone(object) ? undefined : await recordIn(object);
-      });
-      if (record === undefined) return { arePoliciesInForce: true };
-      return checkServerConfig(decryptedRecord(SERVER_CONFIG, record, this.#parts.kmsKey), onObstacle, this.#parts);
+      const record = await readSteadily(this.#parts, SERVER_CONFIG, () => readServerConfig(drives, this.#parts.kmsKey));
+      return record === undefined ? { arePoliciesInForce: true } : checkServerConfig(record, onObstacle, this.#parts);
     } catch (error) {
       onObstacle({ kind: "server", name: "config.json", why: reasonOf(error) });
       return { arePoliciesInForce: false };

@@ -62,7 +62,8 @@ export class ImportCommand extends WriteCommand {
       --leave-out.
 
       --dry-run needs no cluster for such a directory, and MinIO may be running. It first says whether \`qdfs server\` has room on
-      MinIO's own drives, and how long S3 would be down. It then verifies the content. A lack of room is only a warning.
+      MinIO's own drives, and how long S3 would be down. It then verifies the content. A lack of room is only a warning. Give it
+      MinIO's variables: it names all variables and stored settings that would prevent that start, and then fails.
 
       --prepare copies only the content from that directory, while MinIO still serves. It creates no bucket, object or user, and
       can be repeated. Its index is in ~/.cache/qdfs/prepared, so run the final import as the same user on the same machine.
@@ -190,14 +191,13 @@ export class ImportCommand extends WriteCommand {
     const { findDrives, importDirectory, prepareDirectory, previewDirectory } = await import(
       "../../transfers/import-directory.ts"
     );
-    const rootUser = this.rootUser ?? (process.env.MINIO_ROOT_USER || undefined);
     const drives = findDrives([this.url, ...this.rest]);
     const options = {
       drives,
       leavesOut: this.leaveOut,
       overwrites: this.overwrites,
       acceptsWiderAccess: this.acceptsWiderAccess,
-      rootUser,
+      rootUser: this.rootUser,
       hasRandomEtags: !this.compat,
     };
     if (this.dryRun) return await previewDirectory(output, options, this.verifies);

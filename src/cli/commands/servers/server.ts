@@ -1,7 +1,6 @@
 import { existsSync } from "node:fs";
 import { Command, Option } from "clipanion";
-import { type Exit, messageOf, QdfsError } from "../../../core/base/errors.ts";
-import { homeDirectory } from "../../../core/base/home.ts";
+import { type Exit, ignoreFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
 import { parseCount } from "../../../core/base/units.ts";
 import { unservedDirectory } from "../../../core/doctor/unserved-directory.ts";
 import { hasMinioObjects } from "../../../host/minio/bare-objects.ts";
@@ -20,20 +19,14 @@ import {
 } from "../../flags/prepare-flags.ts";
 import { retentionFlagsOfMove } from "../../flags/retention-flags.ts";
 import type { Output } from "../../output/output.ts";
-import { findCertificates } from "../../serve/minio-certs.ts";
+import { checkMinioVariables } from "../../serve/minio-check.ts";
 import { encryptionOfDirectory, warnAboutEncryption } from "../../serve/minio-encryption.ts";
-import {
-  bucketDirectories,
-  chooseListenAddress,
-  isDirectoryList,
-  type MinioSettings,
-  minioSettingsOf,
-} from "../../serve/minio-settings.ts";
+import { refusalOf } from "../../serve/minio-problems.ts";
+import { bucketDirectories, isDirectoryList, type MinioSettings } from "../../serve/minio-settings.ts";
 import { formatUnmetParity } from "../../serve/minio-storage-class.ts";
 import type { MinioTakeover } from "../../serve/minio-takeover.ts";
 import { withFormat } from "../../serve/minio-targets.ts";
 import { requirePreparedFlags } from "../../serve/prepared-flags.ts";
-import { givenKey, minioKey } from "../../serve/s3-access.ts";
 import { choosePort } from "../../serve/server-port.ts";
 import { chooseVolumes } from "../../serve/server-volumes.ts";
 import { CLUSTER_HEALTH_ROUTE } from "../../serve/service-command.ts";
@@ -160,12 +153,11 @@ export class MinioServerCommand extends UpCommand {
     }
     const isPortChosen = this.port === AUTO_PORT;
     if (isPortChosen) this.port = String(DEFAULTS.supernode.port);
-    const minio = minioSettingsOf(process.env);
-    const s3 = chooseListenAddress("--address", this.address, minio.address, this.host);
-    const page = chooseListenAddress("--console-address", this.consoleAddress, minio.consoleAddress, this.host);
+    const { problems, minio, s3, page, certificates, key } = checkMinioVariables(this, process.env);
+    if (problems.length > 0) throw refusalOf([...problems, ...(await this.storedProblems(minio, output))]);
     const volumes = await this.volumesOf(minio, output);
-    const { certificate, authoritiesDir, notices: tlsNotices } = findCertificates(this, minio, homeDirectory());
-    const notices = [...minio.notices, ...tlsNotices, ...((givenKey(this) ?? minioKey()) ? [] : [NO_DEFAULT_KEY])];
+    const { certificate, authoritiesDir, notices: tlsNotices } = certificates;
+    const notices = [...minio.notices, ...tlsNotices, ...(key ? [] : [NO_DEFAULT_KEY])];
     if (existsSync(authoritiesDir)) {
       const { trustAuthoritiesIn } = await import("../../../host/local/authorities.ts");
       for (const notice of trustAuthoritiesIn(authoritiesDir)) output.notice(notice);
@@ -236,6 +228,13 @@ export class MinioServerCommand extends UpCommand {
     const port = isPortChosen ? await this.findPort(output, flags) : this.port;
     if (isPortChosen || Number(port) === DEFAULTS.supernode.port) this.notePort(output, flags.s3Port, port);
     return await this.up(output, { ...flags, port, isPortChosen }, [...notices, ...unserved]);
+  }
+
+  /** The settings of `mc admin config` that would stop the copy of MinIO's data. */
+  private async storedProblems(minio: MinioSettings, output: Output): Promise<readonly QdfsError[]> {
+    const volumes = this.leaveOut || this.temp ? undefined : await this.volumesOf(minio, output).catch(ignoreFailure);
+    if (volumes === undefined) return [];
+    return await (await import("../../serve/minio-stored-problems.ts")).findStoredProblems(volumes, this, minio);
   }
 
   /** Chooses the value of --port, and reports it unless it is the default. */
