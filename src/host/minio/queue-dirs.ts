@@ -1,4 +1,6 @@
-/** With a QUEUE_DIR, MinIO keeps the events that a target has not taken yet, in a folder for each target. qdfs never sends them. */
+/**
+ * With a QUEUE_DIR, MinIO keeps the events that a target has not taken yet, in a folder for each target. qdfs never sends them.
+ */
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { systemCode } from "../../core/base/errors.ts";
