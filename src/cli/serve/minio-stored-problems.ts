@@ -7,7 +7,6 @@ import { isMinioVolume } from "../../host/minio/migration-record.ts";
 import { checkServerConfig, readServerConfig } from "../../host/minio/server-config.ts";
 import type { ServerSetup } from "../../host/minio/server-setup.ts";
 import { openMinioDrives, readMoveRecords } from "../../host/minio/volume.ts";
-import { parseMachineList } from "../../host/supervisor/machines/machine-list.ts";
 import { formatObstacle } from "../output/migration-report.ts";
 import { type GatewayFlags, gatewaySettingsOf } from "./gateway-command.ts";
 import { setupOf } from "./minio-check.ts";
@@ -27,6 +26,7 @@ export async function findStoredProblems(
     providers: [...minio.providers, ...(own?.providers ?? [])],
     ldap: own?.ldap ?? minio.ldap,
   };
+  const { parseMachineList } = await import("../../host/supervisor/machines/machine-list.ts");
   const problems: QdfsError[] = [];
   try {
     const roots = isDirectoryList(volumes) ? parseMachineList(volumes).flatMap(({ directories }) => directories) : volumes;
