@@ -19,10 +19,13 @@ import { S3Caller } from "../../support/s3-caller.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 
 const newDir = temporaryDirs();
-/** Some of these names have a meaning in SQL, in subjects, in topics or in JSON. */
-const KEYS = ["plain", "a b+c%41 ü€😀", "x'); DROP TABLE events; --", '*.>/#/+ "\\u0000"', `${"long/".repeat(200)}name`];
+/** These names have a meaning in SQL, in subjects, in topics or in JSON. */
+const ODD_KEYS = ["a b+c%41 ü€😀", "x'); DROP TABLE events; --", '*.>/#/+ "\\u0000"', `${"long/".repeat(200)}name`];
+/** A backlog needs many objects, because the cluster keeps only the last ten changes of each for a target that is away. */
+const KEYS = [...ODD_KEYS, ...Array.from({ length: 36 }, (_, index) => `plain/${index}`)];
 /** Every broker's password begins with this, however it is escaped. */
 const SECRET = "broker-secret";
+const POLL_MS = 50;
 
 /** Changes objects, and compares what the broker gets with these changes. Each put has a size of its own. */
 class Changes {
@@ -53,8 +56,9 @@ class Changes {
   async expectAllArrive(): Promise<void> {
     const count = [...this.#made.values()].flat().length;
     const haveArrived = async () => {
+      await Bun.sleep(POLL_MS);
       this.#records.push(...(await this.#broker.take()).map(this.#kind.recordOf));
-      return KEYS.flatMap((key) => this.#firstArrivals(key)).length >= count;
+      return new Set(this.#records.map(({ s3: { object } }) => `${object.sequencer} ${object.key}`)).size >= count;
     };
     await until(haveArrived, `${count} events have arrived`);
     expect(new Map(KEYS.map((key) => [key, this.#firstArrivals(key)]))).toEqual(this.#made);
@@ -97,26 +101,26 @@ for (const kind of BROKER_KINDS) {
     await changes.expectAllArrive();
 
     // The broker goes away while events flow, and comes back to the same gateway.
-    await Promise.all([changes.make(first.s3, 10), broker.stop()]);
-    await changes.make(first.s3, 3);
+    await Promise.all([changes.make(first.s3, 4), broker.stop()]);
+    await changes.make(first.s3, 1);
     await first.says("notifications are waiting");
     await broker.resume();
     await changes.expectAllArrive();
 
     // qdfs crashes with events that it cannot have sent, and starts while the broker is still away.
     await broker.stop();
-    await changes.make(first.s3, 60);
+    await changes.make(first.s3, 7);
     await first.kill();
     await using second = await startStore(root, kind, broker);
-    await changes.make(second.s3, 2);
+    await changes.make(second.s3, 1);
     await broker.resume();
     await changes.expectAllArrive();
 
     // It crashes again right after a burst, whose position it has not stored yet.
-    await changes.make(second.s3, 10);
+    await changes.make(second.s3, 3);
     await second.kill();
     await using third = await startStore(root, kind, broker);
-    await changes.make(third.s3, 2);
+    await changes.make(third.s3, 1);
     await changes.expectAllArrive();
 
     expect([first, second, third].map((server) => server.log() + JSON.stringify(server.rows)).join()).not.toContain(SECRET);
@@ -130,7 +134,7 @@ for (const kind of BROKER_KINDS) {
     {
       await using wary = await startStore(root, kind, broker, ["--certs-dir", certificates]);
       await addBucket(wary.s3, kind);
-      await changes.make(wary.s3, 4);
+      await changes.make(wary.s3, 1);
       await wary.says("notifications are waiting");
       expect(wary.log()).toMatch(/self.signed certificate/i);
       expect(wary.log()).not.toContain(SECRET);

@@ -15,6 +15,8 @@ import { MINIO, startMinio, WITHOUT_SCANNER } from "../stores/minio.ts";
 import { startOneServer } from "../stores/qdfs.ts";
 
 const SINGLE_PUTS = 15;
+/** No further single put begins after this time, because MinIO reads its queue on disk only every few seconds. */
+const SINGLE_PUTS_MS = 4_000;
 /** The store is idle for this long before each single put. */
 const IDLE_MS = 100;
 const WARM_UP_PUTS = 100;
@@ -79,7 +81,7 @@ class Puts {
   /** The median time from the start of a put until the consumer has its event. */
   async delayMs(): Promise<number> {
     const timesMs: number[] = [];
-    while (timesMs.length < SINGLE_PUTS) {
+    for (const endMs = performance.now() + SINGLE_PUTS_MS; timesMs.length < SINGLE_PUTS && performance.now() < endMs;) {
       await Bun.sleep(IDLE_MS);
       timesMs.push((await this.timed(1, 1, FIRST_EVENT_MS)).tookMs);
     }
