@@ -120,6 +120,11 @@ gateway:
   tlsSecret: ""
   # Write a JSON line for each request to the log of the pod.
   accessLog: false
+  # Send an audit entry for each request to a collector.
+  auditWebhook:
+    url: ""
+    # A Secret of yours. Its entry "token" is sent in the header Authorization.
+    existingSecret: ""
   # The most disk space for the unfinished chunks of slow uploads. Kubernetes replaces a pod that uses more.
   uploadsSizeLimit: 20Gi
   resources:

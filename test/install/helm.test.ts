@@ -121,6 +121,13 @@ describe.if(LONG)("the Helm chart", () => {
       expect(text.includes('{"name":"QDFS_ACCESS_LOG","value":"-"}')).toBe(isOn);
     });
 
+    test("gateway.auditWebhook gives the gateways its URL, and the token from a Secret", async () => {
+      const values = "gateway.auditWebhook.url=http://siem/audit,gateway.auditWebhook.existingSecret=siem";
+      const text = JSON.stringify(await render(values));
+      expect(text).toContain('{"name":"QDFS_AUDIT_WEBHOOK","value":"http://siem/audit"}');
+      expect(text).toContain('"QDFS_AUDIT_WEBHOOK_TOKEN","valueFrom":{"secretKeyRef":{"name":"siem","key":"token"}}');
+    });
+
     test.each([
       ["datanode.replicas=9", 1],
       ["datanode.replicas=5,quorum.copies=5", 2],

@@ -87,6 +87,16 @@ spec:
             {{- if .Values.gateway.accessLog }}
             - { name: QDFS_ACCESS_LOG, value: "-" }
             {{- end }}
+            {{- with .Values.gateway.auditWebhook }}
+            {{- if .url }}
+            - { name: QDFS_AUDIT_WEBHOOK, value: {{ quote .url }} }
+            {{- end }}
+            {{- if .existingSecret }}
+            {{- $_ := required "gateway.auditWebhook.existingSecret needs gateway.auditWebhook.url" .url }}
+            - name: QDFS_AUDIT_WEBHOOK_TOKEN
+              valueFrom: { secretKeyRef: { name: {{ quote .existingSecret }}, key: token } }
+            {{- end }}
+            {{- end }}
             {{- if $ldap.settings }}
             - { name: QDFS_LDAP, value: /config/ldap.toml }
             {{- end }}

@@ -10,7 +10,7 @@ const GROUPS: Readonly<Record<string, string>> = {
     scrub-period tombstone-grace orphan-age keep-versions keep-for auto-purge keep-free yes cache cache-size no-zero-copy`,
   Security: `s3-access-key-file s3-secret-key-file cluster-secret-file secrets-file secure insecure allow-other recovery-key
     recovery-key-file keys-from tls-cert tls-key certs-dir oidc ldap cors-origin public-metrics encrypt key-file old-key-file`,
-  Logs: "log-format access-log access-log-size audit audit-size audit-anchor webhook queue webhook-format",
+  Logs: "log-format access-log access-log-size audit audit-size audit-anchor audit-webhook webhook queue webhook-format",
   Backup: "backup-to backup-at backup-keep backup-keep-monthly backup-exclude backup-key",
   Mirror: "mirror mirror-every mirror-keep mirror-max-delete",
   "From MinIO": "leave-out ignore-minio remove-minio config-dir",

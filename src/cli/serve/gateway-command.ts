@@ -13,6 +13,7 @@ import { memoryOption } from "../flags/memory-flag.ts";
 import { queueOption, targetsOf, webhookOption } from "../flags/target-flags.ts";
 import type { Output } from "../output/output.ts";
 import { asFlags } from "../parsing/arguments.ts";
+import { auditWebhookOption, auditWebhooksOf } from "./audit-webhook-flag.ts";
 import type { GroupOptions } from "./gateway-group.ts";
 import { ldapInFile } from "./ldap-settings.ts";
 import { providersInFile } from "./oidc-file.ts";
@@ -60,6 +61,7 @@ export abstract class GatewayCommand extends ServiceCommand {
   });
   readonly accessLog = accessLogOptions.accessLog();
   readonly accessLogSize = accessLogOptions.accessLogSize();
+  readonly auditWebhook = auditWebhookOption();
   readonly webhook = webhookOption();
   readonly queue = queueOption();
   readonly gateways = gatewaysOption();
@@ -84,6 +86,7 @@ export type GatewaySettings = Pick<
   | "ldap"
   | "metricsAccess"
   | "accessLog"
+  | "auditWebhooks"
   | "noZeroCopy"
 >;
 
@@ -102,6 +105,7 @@ export function gatewaySettingsOf({
   publicMetrics,
   accessLog,
   accessLogSize,
+  auditWebhook,
   noZeroCopy,
   serverDefaults = false,
 }: GatewayFlags): GatewaySettings {
@@ -119,6 +123,7 @@ export function gatewaySettingsOf({
     providers: oidc === undefined ? [] : providersInFile(oidc),
     ldap: ldap === undefined ? undefined : ldapInFile(ldap),
     accessLog: accessLogOf({ accessLog, accessLogSize }),
+    auditWebhooks: auditWebhooksOf(auditWebhook, process.env),
     noZeroCopy,
     metricsAccess: { isPublic: publicMetrics, token: metricsToken() },
   };

@@ -1,4 +1,4 @@
-/** Reads the audit webhooks that MINIO_AUDIT_WEBHOOK_* defines. */
+/** Reads the audit webhooks that MINIO_AUDIT_WEBHOOK_ENABLE, MINIO_AUDIT_WEBHOOK_ENDPOINT and the related variables define. */
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { unescape as percentDecoded } from "node:querystring";

@@ -16,6 +16,7 @@ import { type Environment, secretOfVariable } from "../../host/local/small-file.
 import { asDataDirFailure, isMachineDirectory, isServerDirectory } from "../../host/supervisor/up-directory.ts";
 import { parseBucket } from "../flags/bucket-flag.ts";
 import { PORT_MAX } from "../flags/options.ts";
+import { minioAuditOf } from "./minio-audit.ts";
 import { KMS_VARIABLES, type MinioKms, minioKmsOf } from "./minio-encryption.ts";
 import { minioLdapOf } from "./minio-ldap.ts";
 import { minioProvidersOf } from "./minio-openid.ts";
@@ -39,7 +40,7 @@ const REFUSED: readonly (readonly [RegExp, string])[] = [
     "qdfs has its own users, OpenID Connect and LDAP, but no other identity providers or plugins (see docs/guides/users.md)",
   ],
   [/^MINIO_WORM$/, "qdfs protects objects from changes with object lock, for each bucket (see docs/guides/buckets.md)"],
-  [/^MINIO_AUDIT_/, "qdfs keeps an audit log of its own, in a secure cluster (see docs/operations/monitoring.md#the-audit-log)"],
+  [/^MINIO_AUDIT_(?!WEBHOOK_)/, "qdfs sends audit entries only to webhooks (see docs/reference/audit-webhook.md)"],
   [/^MINIO_(DISTRIBUTED|ETCD)_/, "give the URLs of all directories in MINIO_VOLUMES instead (see docs/start/cluster.md)"],
   [/^MINIO_INTERFACE$/, "qdfs binds to an address, not to a device. Give that in MINIO_ADDRESS"],
   [/^MINIO_BROWSER_HSTS_SECONDS$/, "the web console sends no Strict-Transport-Security header, but a proxy can add one"],
@@ -100,6 +101,7 @@ export function minioSettingsOf(all: Environment, onProblem: OnProblem = throwPr
   read(...KMS_VARIABLES, "MINIO_CONFIG_ENV_FILE", "MINIO_SCHEME", "MINIO_SCHEME_FILE");
   const openId = minioProvidersOf(env, read, onProblem);
   const ldap = minioLdapOf(env, read, onProblem);
+  for (const text of minioAuditOf(env, read).problems) onProblem(new QdfsError("BAD_USAGE", text));
   const notify = minioTargetsOf(env, read);
   for (const text of notify.problems) onProblem(new QdfsError("BAD_USAGE", text));
   attempt(onProblem, () => requireRootAccess(env));

@@ -35,6 +35,8 @@ const GROUPS: Readonly<Record<string, Variables>> = {
       "the token that a gateway sends to the webhook `NAME`, or a file with it",
     "QDFS_QUEUE_SECRET_NAME QDFS_QUEUE_SECRET_NAME_FILE":
       "the password or token for the [queue](notifications.md#queues) `NAME`, or a file with it",
+    "QDFS_AUDIT_WEBHOOK_TOKEN QDFS_AUDIT_WEBHOOK_TOKEN_FILE":
+      "the token that a gateway sends to the [audit webhook](audit-webhook.md#settings), or a file with it",
     QDFS_WEBHOOK_TIMEOUT:
       "how long a gateway waits for the answer of a [webhook or a queue](../guides/buckets.md#delivery-and-retries) (default: 1m)",
   },
@@ -44,6 +46,8 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     "MINIO_KMS_SECRET_KEY MINIO_KMS_SECRET_KEY_FILE": "[encrypts a new cluster](migration.md#the-encryption-key)",
     MINIO_KMS_AUTO_ENCRYPTION: "`on` makes `aws:kms` the default, and needs an encrypted cluster",
     MINIO_NOTIFY_KIND_SETTING: "defines a [webhook or a queue](notifications.md#minios-variables)",
+    "MINIO_AUDIT_WEBHOOK_ENABLE MINIO_AUDIT_WEBHOOK_ENDPOINT":
+      "define an [audit webhook](audit-webhook.md#settings). `qdfs up` and `qdfs s3` read them, too",
     MINIO_IDENTITY_OPENID_CONFIG_URL:
       "defines an [OpenID Connect provider](../internals/access-behaviour.md#minios-variables-for-single-sign-on)",
     MINIO_IDENTITY_LDAP_SERVER_ADDR:

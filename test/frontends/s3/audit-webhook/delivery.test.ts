@@ -1,8 +1,8 @@
 /** The queue of an audit webhook, with virtual time and a scripted collector. */
 import { expect, test } from "bun:test";
 import { FakeRuntime } from "../../../../src/adapters/runtime/fake-runtime.ts";
-import type { LineSpool } from "../../../../src/adapters/storage/files/line-spool.ts";
 import { Delivery, type DeliveryParts } from "../../../../src/frontends/s3/log/audit-webhook/delivery.ts";
+import type { LineSpool } from "../../../../src/frontends/s3/log/audit-webhook/line-spool.ts";
 import { AUDIT_WEBHOOK_DEFAULTS } from "../../../../src/frontends/s3/log/audit-webhook/options.ts";
 import type { Failure } from "../../../../src/frontends/s3/log/audit-webhook/post.ts";
 

@@ -3,13 +3,13 @@
  * entries, and the first one gathers their drops and problems for `qdfs doctor`. Only gateways with such a webhook load this.
  */
 
-import { lineSpool } from "../../../../adapters/storage/files/line-spool.ts";
 import { labelValue, metric, type Sample } from "../../../../core/base/metrics/exposition.ts";
 import type { Cancel, Runtime } from "../../../../core/ports.ts";
 import type { AuditWebhookReport } from "../../../../core/wire/generated/messages.ts";
 import type { RequestLog } from "../request-log.ts";
 import { Delivery } from "./delivery.ts";
 import { auditLine } from "./entry.ts";
+import { lineSpool } from "./line-spool.ts";
 import type { AuditWebhookOptions } from "./options.ts";
 import { postTo } from "./post.ts";
 

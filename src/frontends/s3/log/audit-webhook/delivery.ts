@@ -3,11 +3,11 @@
  * it: if the queue is full, entries are dropped and counted.
  */
 
-import type { LineSpool, SpooledLines } from "../../../../adapters/storage/files/line-spool.ts";
 import { withTimeout } from "../../../../core/base/concurrency/timeout.ts";
 import { messageOf } from "../../../../core/base/errors.ts";
 import { MIB } from "../../../../core/limits.ts";
 import type { Cancel, Runtime } from "../../../../core/ports.ts";
+import type { LineSpool, SpooledLines } from "./line-spool.ts";
 import type { AuditWebhookOptions } from "./options.ts";
 import type { Failure, Post } from "./post.ts";
 
