@@ -7,15 +7,15 @@ import { DIST } from "./repository.ts";
 const BINARY = join(DIST, "qdfs");
 const STAMP = join(DIST, "qdfs.stamp");
 /** Machine code takes most of the build's time, so QDFS_QUICK_BUILD=1 leaves it out while one works on the source. */
-const FLAGS = process.env.QDFS_QUICK_BUILD === "1" ? BYTECODE : MACHINE_CODE;
+const OUTPUT = process.env.QDFS_QUICK_BUILD === "1" ? BYTECODE : MACHINE_CODE;
 
-const hash = sourcesHash(FLAGS);
+const hash = sourcesHash(OUTPUT);
 if (!existsSync(BINARY) || !existsSync(STAMP) || readFileSync(STAMP, "utf8") !== hash) {
   // Compile to a temporary file and rename it. So a running qdfs keeps its file, and two builds do not interfere.
   const temporary = join(DIST, `.qdfs-${process.pid}`);
   const began = Bun.nanoseconds();
-  process.stderr.write(`build: compiling dist/qdfs${FLAGS === MACHINE_CODE ? ", which takes a minute or two" : ""}\n`);
-  await compile(temporary, FLAGS);
+  process.stderr.write(`build: compiling dist/qdfs${OUTPUT === MACHINE_CODE ? ", which takes a minute or two" : ""}\n`);
+  await compile(temporary, OUTPUT);
   rmSync(STAMP, { force: true });
   renameSync(temporary, BINARY);
   writeFileSync(STAMP, hash);

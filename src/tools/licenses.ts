@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { devDependencies } from "../../package.json" with { type: "json" };
 import { assert } from "../core/base/errors.ts";
 import { PAGE_INPUT } from "../frontends/console/bundle.ts";
-import { ENTRY_POINTS } from "./executable.ts";
+import { PROGRAM_INPUT } from "./executable.ts";
 import { ROOT } from "./repository.ts";
 
 export const LICENSES_FILE = "THIRD-PARTY-LICENSES.txt";
@@ -22,7 +22,7 @@ export function formatLicenses(files: readonly string[]): string {
 /** The licences of everything in the executable: Bun, the packages of the program and of the web console, and the fonts. */
 export async function formatExecutableLicenses(): Promise<string> {
   const builds = await Promise.all([
-    Bun.build({ entrypoints: ENTRY_POINTS.map((file) => join(ROOT, file)), target: "bun", metafile: true }),
+    Bun.build({ ...PROGRAM_INPUT, metafile: true }),
     Bun.build({ ...PAGE_INPUT, metafile: true }),
   ]);
   const files = builds.flatMap(({ metafile }) => {

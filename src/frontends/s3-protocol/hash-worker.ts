@@ -1,4 +1,4 @@
-/** The thread of hash-thread.ts. src/tools/build.ts names this file, or the executable would lack it. */
+/** The thread of hash-thread.ts. src/tools/executable.ts names this file, or the executable would lack it. */
 import { realClock, realTimers } from "../../adapters/runtime/runtime.ts";
 import { BodyHasher } from "./body-hasher.ts";
 import { canLoadKernel } from "./md5/kernel.ts";

@@ -33,7 +33,7 @@ export function isThisMachine({ os, arch }: Platform): boolean {
 export async function buildExecutable(platform: Platform, outfile: string, scratch: string): Promise<void> {
   if (isThisMachine(platform)) return await compile(outfile, MACHINE_CODE);
   const runtime = fetchRuntime(platform.runtime, mkdtempSync(join(scratch, "bun-")));
-  await compile(outfile, [...BYTECODE, `--target=bun-${platform.os}-${platform.arch}`, `--compile-executable-path=${runtime}`]);
+  await compile(outfile, { ...BYTECODE, target: `bun-${platform.os}-${platform.arch}`, executablePath: runtime });
 }
 
 /** Returns the path of Bun's binary from this package, which must be the one that the lock file names. */
