@@ -1,6 +1,10 @@
 /** The kinds of targets that buckets can notify. sender.ts has their contract. */
 
+import { MQTT } from "./mqtt.ts";
+import { NATS } from "./nats.ts";
+import { POSTGRESQL } from "./postgresql.ts";
+import { REDIS } from "./redis.ts";
 import type { TargetKind } from "./sender.ts";
 import { WEBHOOK } from "./webhook.ts";
 
-export const KINDS: readonly TargetKind[] = [WEBHOOK];
+export const KINDS: readonly TargetKind[] = [WEBHOOK, NATS, MQTT, REDIS, POSTGRESQL];
