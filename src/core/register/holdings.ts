@@ -11,7 +11,16 @@ import {
   replicasOf,
 } from "../cluster/map/map.ts";
 import { isJoining } from "../cluster/map/rebalance-plan.ts";
-import { chunkCountOf, chunkId, chunkIn, chunksOf, type NamedChunk, partsOfId, sizedExtents } from "../wire/extents.ts";
+import {
+  asStored,
+  chunkCountOf,
+  chunkId,
+  chunkIn,
+  chunksOf,
+  partsOfId,
+  type StoredChunk,
+  sizedExtents,
+} from "../wire/extents.ts";
 import type { ClusterMap, Configuration, Confirm, Extent, Head, Version } from "../wire/generated/messages.ts";
 import { isInline, isLive } from "./head.ts";
 
@@ -22,7 +31,7 @@ import { isInline, isLive } from "./head.ts";
 export type ReplicaRole = "serving" | "joining" | "none";
 
 /** A chunk of the file, and the node's role in the chunk's partition. */
-export interface ChunkHolding extends NamedChunk {
+export interface ChunkHolding extends StoredChunk {
   readonly role: ReplicaRole;
 }
 
@@ -47,7 +56,7 @@ export function holdingsOf(map: PartitionedMap, node: NodeNumber, path: Path, he
 
 function* chunksFor(map: PartitionedMap, node: NodeNumber, versions: readonly Version[]): Generator<ChunkHolding> {
   for (const version of versions) {
-    for (const named of chunksOf(version)) yield { ...named, role: roleForChunk(map, node, named.chunk) };
+    for (const named of chunksOf(version)) yield { ...asStored(named), role: roleForChunk(map, node, named.chunk) };
   }
 }
 
@@ -85,7 +94,7 @@ export function hasManyChunks(head: Head): boolean {
 }
 
 /** Looks up what the kept versions of a head say about a chunk. Undefined if none of them has it. */
-export function namedIn(head: Head): (chunk: ChunkId) => NamedChunk | undefined {
+export function namedIn(head: Head): (chunk: ChunkId) => StoredChunk | undefined {
   const byUpload = new Map<string, Extent[]>();
   for (const version of versionsOf(head)) {
     for (const extent of sizedExtents(version)) {
@@ -98,7 +107,7 @@ export function namedIn(head: Head): (chunk: ChunkId) => NamedChunk | undefined 
     const { upload, index } = partsOfId(chunk);
     for (const extent of byUpload.get(upload) ?? []) {
       const named = chunkIn(extent, index);
-      if (named !== undefined) return named;
+      if (named !== undefined) return asStored(named);
     }
     return undefined;
   };

@@ -6,9 +6,28 @@ import type { Extent, Version } from "./generated/messages.ts";
 
 export interface NamedChunk {
   readonly chunk: ChunkId;
+  /** The size of its content. */
+  readonly sizeBytes: number;
+  /** The checksum of its stored bytes. */
+  readonly checksum: string;
+  /** The size of its stored bytes, if they are compressed. */
+  readonly compressedBytes?: number | undefined;
+}
+
+/** A chunk as DataNodes see it: they do not know whether its bytes are compressed. */
+export interface StoredChunk {
+  readonly chunk: ChunkId;
   readonly sizeBytes: number;
   readonly checksum: string;
+  readonly compressedBytes?: never;
 }
+
+export function asStored({ chunk, sizeBytes, checksum, compressedBytes }: NamedChunk): StoredChunk {
+  return { chunk, sizeBytes: compressedBytes ?? sizeBytes, checksum };
+}
+
+/** The size of an entry of `Extent.compressedSizes`. */
+export const COMPRESSED_SIZE_BYTES = 4;
 
 export type VersionExtents = Pick<Version, "extents" | "sizeBytes">;
 
@@ -42,15 +61,21 @@ export function sizedExtents({ extents, sizeBytes }: VersionExtents): readonly E
 }
 
 /** Chunk `index` of the upload, if the extent has it. `extent` must be sized. */
-export function chunkIn({ upload, chunkSizeBytes, checksums, first, sizeBytes }: Extent, index: number): NamedChunk | undefined {
+export function chunkIn(extent: Extent, index: number): NamedChunk | undefined {
+  const { upload, chunkSizeBytes, checksums, first, sizeBytes, compressedSizes } = extent;
   const at = index - first;
   if (at < 0 || (at + 1) * CHECKSUM_BYTES > checksums.length) return undefined;
-  const sums = new DataView(checksums.buffer, checksums.byteOffset, checksums.byteLength);
-  return {
+  const named = {
     chunk: chunkId(upload, index),
     sizeBytes: Math.min(chunkSizeBytes, sizeBytes - at * chunkSizeBytes),
-    checksum: formatChecksum(sums.getBigUint64(at * CHECKSUM_BYTES)),
+    checksum: formatChecksum(viewOf(checksums).getBigUint64(at * CHECKSUM_BYTES)),
   };
+  const compressedBytes = compressedSizes?.length ? viewOf(compressedSizes).getUint32(at * COMPRESSED_SIZE_BYTES) : 0;
+  return compressedBytes === 0 ? named : { ...named, compressedBytes };
+}
+
+function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
+  return new DataView(buffer, byteOffset, byteLength);
 }
 
 /** The chunks of a version, in order; none if its content is inline. They are worked out one by one: a file can have 32,768. */
@@ -62,6 +87,12 @@ export function* chunksOf(version: VersionExtents): Generator<NamedChunk, undefi
       yield chunk;
     }
   }
+}
+
+/** The size of one copy of a version's bytes, after compression. */
+export function storedSizeOf(version: VersionExtents): number {
+  if (!version.extents.some(({ compressedSizes }) => compressedSizes?.length)) return version.sizeBytes;
+  return chunksOf(version).reduce((sum, chunk) => sum + asStored(chunk).sizeBytes, 0);
 }
 
 /** A chunk with its number and its offset in a version. */
@@ -114,7 +145,9 @@ export function sliceOf(version: VersionExtents, startByte: number, sizeBytes: n
     if (sizeBytes === 0 || start % chunkSizeBytes !== 0 || !endsWithChunk) return undefined;
     const [from, to] = [start / chunkSizeBytes, Math.ceil(end / chunkSizeBytes)];
     const checksums = extent.checksums.subarray(from * CHECKSUM_BYTES, to * CHECKSUM_BYTES);
-    return { sizeBytes, extents: [{ upload, chunkSizeBytes, checksums, first: first + from, sizeBytes: 0 }] };
+    const compressedSizes = extent.compressedSizes?.subarray(from * COMPRESSED_SIZE_BYTES, to * COMPRESSED_SIZE_BYTES);
+    const slice = { upload, chunkSizeBytes, checksums, first: first + from, sizeBytes: 0 };
+    return { sizeBytes, extents: [compressedSizes ? { ...slice, compressedSizes } : slice] };
   }
   return undefined;
 }
@@ -124,30 +157,39 @@ export function sliceOf(version: VersionExtents, startByte: number, sizeBytes: n
  * size and `chunkSizeBytes` as its chunk size.
  */
 export function extentsOf(chunks: readonly NamedChunk[], chunkSizeBytes: number): readonly Extent[] {
-  const runs: { upload: string; first: number; checksums: string[]; fullBytes: number; sizeBytes: number }[] = [];
-  for (const { chunk, checksum, sizeBytes } of chunks) {
+  const runs: { upload: string; first: number; chunks: NamedChunk[]; fullBytes: number; sizeBytes: number }[] = [];
+  for (const named of chunks) {
+    const { chunk, sizeBytes } = named;
     const { upload, index } = partsOfId(chunk);
     const last = runs.at(-1);
-    const follows = last?.upload === upload && last.first + last.checksums.length === index;
+    const follows = last?.upload === upload && last.first + last.chunks.length === index;
     // Only the last chunk of an extent may be shorter than the first.
-    if (follows && last.sizeBytes === last.checksums.length * last.fullBytes && sizeBytes <= last.fullBytes) {
-      last.checksums.push(checksum);
+    if (follows && last.sizeBytes === last.chunks.length * last.fullBytes && sizeBytes <= last.fullBytes) {
+      last.chunks.push(named);
       last.sizeBytes += sizeBytes;
-    } else runs.push({ upload, first: index, checksums: [checksum], fullBytes: sizeBytes, sizeBytes });
+    } else runs.push({ upload, first: index, chunks: [named], fullBytes: sizeBytes, sizeBytes });
   }
-  return runs.map(({ upload, first, checksums, fullBytes, sizeBytes }, at) => ({
+  return runs.map(({ upload, first, chunks: own, fullBytes, sizeBytes }, at) => ({
     upload,
-    chunkSizeBytes: checksums.length > 1 ? fullBytes : Math.max(fullBytes, chunkSizeBytes),
-    checksums: checksumBytes(checksums),
+    chunkSizeBytes: own.length > 1 ? fullBytes : Math.max(fullBytes, chunkSizeBytes),
+    checksums: checksumBytes(own),
     first,
     sizeBytes: at === runs.length - 1 ? 0 : sizeBytes,
+    ...(own.some(({ compressedBytes }) => compressedBytes) && { compressedSizes: compressedSizesOf(own) }),
   }));
 }
 
-function checksumBytes(checksums: readonly string[]): Uint8Array {
-  const bytes = new Uint8Array(checksums.length * CHECKSUM_BYTES);
+function checksumBytes(chunks: readonly NamedChunk[]): Uint8Array {
+  const bytes = new Uint8Array(chunks.length * CHECKSUM_BYTES);
   const view = new DataView(bytes.buffer);
-  for (const [at, checksum] of checksums.entries()) view.setBigUint64(at * CHECKSUM_BYTES, parseChecksum(checksum));
+  for (const [at, { checksum }] of chunks.entries()) view.setBigUint64(at * CHECKSUM_BYTES, parseChecksum(checksum));
+  return bytes;
+}
+
+function compressedSizesOf(chunks: readonly NamedChunk[]): Uint8Array {
+  const bytes = new Uint8Array(chunks.length * COMPRESSED_SIZE_BYTES);
+  const view = new DataView(bytes.buffer);
+  for (const [at, { compressedBytes = 0 }] of chunks.entries()) view.setUint32(at * COMPRESSED_SIZE_BYTES, compressedBytes);
   return bytes;
 }
 
@@ -157,17 +199,18 @@ export function chunkCountOf({ extents }: Pick<Version, "extents">): number {
 
 /** Approximate encoded size. */
 export function extentsBytes(extents: readonly Extent[]): number {
-  return extents.reduce((sum, { checksums }) => sum + EXTENT_BYTES + checksums.length, 0);
+  return extents.reduce((sum, one) => sum + EXTENT_BYTES + one.checksums.length + (one.compressedSizes?.length ?? 0), 0);
 }
 
 /** Copies extents out of a decoded batch (codec.ts), so that they do not keep all of it in memory. */
 export function plainExtents(extents: readonly Extent[]): readonly Extent[] {
-  return extents.map(({ upload, chunkSizeBytes, checksums, first, sizeBytes }) => ({
+  return extents.map(({ upload, chunkSizeBytes, checksums, first, sizeBytes, compressedSizes }) => ({
     upload,
     chunkSizeBytes,
     checksums: new Uint8Array(checksums),
     first,
     sizeBytes,
+    ...(compressedSizes && { compressedSizes: new Uint8Array(compressedSizes) }),
   }));
 }
 
@@ -187,10 +230,19 @@ export function validateExtents({ extents, sizeBytes }: VersionExtents): string 
   return undefined;
 }
 
-function validateExtent({ upload, chunkSizeBytes, checksums }: Extent, sizeBytes: number): string | undefined {
+function validateExtent(extent: Extent, sizeBytes: number): string | undefined {
+  const { upload, chunkSizeBytes, checksums, compressedSizes } = extent;
   const chunkCount = checksums.length / CHECKSUM_BYTES;
   if (!/^[0-9a-f]{16}$/.test(upload)) return "an upload has 16 hex digits";
   if (!Number.isInteger(chunkCount) || chunkCount < 1) return "a bad number of chunks";
   if (chunkSizeBytes > CHUNK_BYTES_MAX) return `chunks of ${chunkSizeBytes} bytes`;
-  return chunkCount === Math.ceil(sizeBytes / chunkSizeBytes) ? undefined : "the chunks do not add up to the size";
+  if (chunkCount !== Math.ceil(sizeBytes / chunkSizeBytes)) return "the chunks do not add up to the size";
+  if (!compressedSizes?.length) return undefined;
+  if (compressedSizes.length !== chunkCount * COMPRESSED_SIZE_BYTES) return "a bad number of compressed sizes";
+  const sizes = viewOf(compressedSizes);
+  for (let at = 0; at < chunkCount; at += 1) {
+    if (sizes.getUint32(at * COMPRESSED_SIZE_BYTES) >= Math.min(chunkSizeBytes, sizeBytes - at * chunkSizeBytes))
+      return "a compressed chunk must be smaller than its content";
+  }
+  return undefined;
 }

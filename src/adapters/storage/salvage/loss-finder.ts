@@ -19,7 +19,7 @@ import { compareBallots } from "../../../core/register/ballot.ts";
 import { isInline, isLive } from "../../../core/register/head.ts";
 import { versionsOf } from "../../../core/register/holdings.ts";
 import { headCodec } from "../../../core/wire/codec.ts";
-import { chunksOf } from "../../../core/wire/extents.ts";
+import { asStored, chunksOf } from "../../../core/wire/extents.ts";
 import type { Ballot, Head, Version } from "../../../core/wire/generated/messages.ts";
 import { pathSum } from "../datanode/row-sums.ts";
 import { FIXED_NAMES, type Loss, needsConsent, subjectOf } from "./loss.ts";
@@ -177,7 +177,7 @@ export class LossFinder {
   #indexChunks(path: string, version: Version): Loss["state"] | undefined {
     const indexed = "SELECT 1 FROM chunks WHERE chunk = ? UNION ALL SELECT 1 FROM stripes WHERE chunk = ?";
     let isComplete = true;
-    for (const { chunk, sizeBytes, checksum } of chunksOf(version)) {
+    for (const { chunk, sizeBytes, checksum } of chunksOf(version).map(asStored)) {
       if (this.#bench.row(indexed, chunk, chunk) || this.#disk.hasChunkFile(chunk))
         this.#bench.run("INSERT OR REPLACE INTO chunks VALUES (?, ?, ?, ?)", chunk, path, sizeBytes, checksum);
       else isComplete = false;

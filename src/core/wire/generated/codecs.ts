@@ -26,7 +26,7 @@ function writeOperationId(w: DirectWriter, m: Message): void {
   if (m.random != null) w.uint32(18).string(m.random);
 }
 function readExtent(r: StrictReader, outer: number): Message {
-  const m: Message = { upload: "", chunkSizeBytes: 0, checksums: NO_BYTES, first: 0, sizeBytes: 0 };
+  const m: Message = { upload: "", chunkSizeBytes: 0, checksums: NO_BYTES, first: 0, sizeBytes: 0, compressedSizes: NO_BYTES };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -35,6 +35,7 @@ function readExtent(r: StrictReader, outer: number): Message {
       case 26: m.checksums = r.bytes(); break;
       case 32: m.first = r.uint32(); break;
       case 40: m.sizeBytes = r.uint64(); break;
+      case 50: m.compressedSizes = r.bytes(); break;
       default: r.skip(tag);
     }
   }
@@ -47,6 +48,7 @@ function writeExtent(w: DirectWriter, m: Message): void {
   if (m.checksums != null) w.uint32(26).bytes(m.checksums);
   if (m.first != null) w.uint32(32).uint32(m.first);
   if (m.sizeBytes != null) w.uint32(40).uint64(m.sizeBytes);
+  if (m.compressedSizes != null) w.uint32(50).bytes(m.compressedSizes);
 }
 function readVersion(r: StrictReader, outer: number): Message {
   const m: Message = { version: 0, tombstone: false, operation: null, sizeBytes: 0, modifiedAtMs: 0, writtenAtMs: 0, checksum: "", contentType: "", metadata: {}, mode: 0, by: "", extents: [], kind: 0, modifiedNs: 0, headers: {}, fileId: "", owner: null, claim: null, replaced: 0, unclosed: false, receivedAtMs: 0 };
@@ -2662,7 +2664,7 @@ function writeGone(w: DirectWriter, m: Message): void {
   if (m.diskId != null) w.uint32(18).string(m.diskId);
 }
 function readPolicy(r: StrictReader, outer: number): Message {
-  const m: Message = { n: 0, w: 0, r: 0, name: "", chunkSizeBytes: 0, inlineLimitBytes: 0, keepVersions: 0, tombstoneGraceMs: 0, orphanAgeMs: 0, keepForMs: 0, autoPurge: false, keepFreePercent: 0, sinceMs: 0, source: 0, supernodes: 0 };
+  const m: Message = { n: 0, w: 0, r: 0, name: "", chunkSizeBytes: 0, inlineLimitBytes: 0, keepVersions: 0, tombstoneGraceMs: 0, orphanAgeMs: 0, keepForMs: 0, autoPurge: false, keepFreePercent: 0, sinceMs: 0, source: 0, supernodes: 0, compress: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2681,6 +2683,7 @@ function readPolicy(r: StrictReader, outer: number): Message {
       case 64: m.sinceMs = r.uint64(); break;
       case 336: m.source = r.enum("QuorumSource", [0,1,2]); break;
       case 344: m.supernodes = r.uint32(); break;
+      case 352: m.compress = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -2703,6 +2706,7 @@ function writePolicy(w: DirectWriter, m: Message): void {
   if (m.keepFreePercent != null) w.uint32(328).uint32(m.keepFreePercent);
   if (m.source != null) w.uint32(336).int32(m.source);
   if (m.supernodes != null) w.uint32(344).uint32(m.supernodes);
+  if (m.compress != null) w.uint32(352).bool(m.compress);
 }
 function readReplicaSet(r: StrictReader, outer: number): Message {
   const m: Message = { nodes: [], w: 0, r: 0, since: [] };

@@ -8,7 +8,7 @@ import { isAbsent } from "../../../core/register/ballot.ts";
 import { versionsOf } from "../../../core/register/holdings.ts";
 import { type QuorumRule, reaches } from "../../../core/register/quorum.ts";
 import { readableHead } from "../../../core/wire/codec.ts";
-import { chunksOf, type NamedChunk, partsOfId } from "../../../core/wire/extents.ts";
+import { asStored, chunksOf, partsOfId, type StoredChunk } from "../../../core/wire/extents.ts";
 import { type ClusterMap, Want } from "../../../core/wire/generated/messages.ts";
 import type { Worker } from "../../../core/workers/worker.ts";
 import type { AdoptedMap } from "../../membership/adopted-map.ts";
@@ -85,14 +85,14 @@ export class OwnerSearch {
   }
 
   /** The chunks that the head of a file names at this replica. */
-  async #chunksAt(node: NodeNumber, map: ClusterMap, path: Path): Promise<readonly NamedChunk[]> {
+  async #chunksAt(node: NodeNumber, map: ClusterMap, path: Path): Promise<readonly StoredChunk[]> {
     const { number } = configurationOf(map, partitionOf(map, path));
     const read = { path, want: Want.HEAD, version: 0 };
     const { held } = await this.#paced(() => this.#parts.peers.call(node, number, { read }, CONTROL_CALL_MS));
     if (held && isAbsent(held.ballot)) return [];
     const head = held && readableHead(held.head);
     if (!head) throw new QdfsError("CORRUPT", `the record of ${path} is damaged`);
-    return versionsOf(head).flatMap((version) => [...chunksOf(version)]);
+    return versionsOf(head).flatMap((version) => Array.from(chunksOf(version), asStored));
   }
 
   /** Leaves half of the other DataNode's time to clients. @throws QdfsError SHUTTING_DOWN */
