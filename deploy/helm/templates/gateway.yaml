@@ -16,7 +16,7 @@
 {{- $isWebhook := regexMatch "(?i)^https?:" $one.url -}}
 {{- /* Kubernetes would replace $(NAME) in an argument, and reads $$ as $. */ -}}
 {{- $args = concat $args (list (ternary "--webhook" "--queue" $isWebhook) (printf "%s=%s" $target (replace "$" "$$" $one.url))) -}}
-{{- $variable := printf "%s_%s_FILE" (ternary "QDFS_WEBHOOK_TOKEN" "QDFS_QUEUE_SECRET" $isWebhook) (upper $target | replace "-" "_") -}}
+{{- $variable := printf "%s%s_FILE" (ternary "QDFS_WEBHOOK_TOKEN_" "QDFS_QUEUE_SECRET_" $isWebhook) (upper $target | replace "-" "_") -}}
 {{- with $one.secretKey }}{{ $_ := set $secretFiles $variable (printf "/notifications/%s" .) }}{{ end -}}
 {{- end -}}
 {{- $scheme := ternary "HTTP" "HTTPS" (empty $tls) -}}

@@ -50,7 +50,7 @@ const TABLE = new RegExp(String.raw`^(?:${IDENTIFIER}\.)?${IDENTIFIER}$`, "u");
 const TRANSACTION_SETTINGS = `SELECT set_config('statement_timeout', $1::text, true),
   CASE current_setting('synchronous_commit') WHEN 'off' THEN set_config('synchronous_commit', 'on', true) END`;
 /** These classes of SQLSTATE concern one row: its data, a constraint, a limit such as that of an index, or a trigger's error. */
-const ABOUT_A_ROW = /^(22|23|54|P0)/;
+const ABOUT_A_ROW = /^(22|23|54|P\d)/;
 
 export const POSTGRESQL: TargetKind<PostgresSettings> = {
   name: "postgresql",
