@@ -1,4 +1,4 @@
-/** Who may manage users, who may trace requests, and who may manage their own service accounts. */
+/** Who may manage users, and who may manage their own service accounts. */
 
 import { isRootAccount } from "../../core/cluster/accounts.ts";
 import { hasExpired } from "./access-keys.ts";
@@ -23,14 +23,6 @@ export function isManager(context: CallerContext): boolean {
   const { rights } = caller;
   const hasAllRights = rights?.role === "writer" && rights.policies === true && rights.prefixes.includes("/");
   return isRootAccount(caller.owner) && hasAllRights && !hasExpired(caller, nowMs);
-}
-
-/** Managers may trace the requests of everybody, and so may users who are allowed `admin:ServerTrace`, with their own secret. */
-export function mayTrace(context: CallerContext): boolean {
-  const { caller, session } = context.signer ?? {};
-  if (caller?.kind !== "user") return isManager(context);
-  if (caller.serviceAccount !== undefined || isDelegatedSession(session)) return false;
-  return ruleOn(caller.policies, questionFor("Trace", context))?.isAllowed === true;
 }
 
 /** Why a manager's change is refused if it would no longer be a manager afterwards, because it could not undo that. */

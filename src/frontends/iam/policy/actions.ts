@@ -78,12 +78,11 @@ export const SERVED_LATER: readonly Action[] = ["ListenBucketNotification", "Tag
 export type Action = (typeof OF_OBJECTS)[number] | (typeof OF_BUCKETS)[number];
 
 /**
- * What the policy of a user can say besides S3 actions. `Manage` is all of MinIO's `admin:` actions together, and `Trace` is
- * `admin:ServerTrace`. The others are allowed unless a statement denies them.
+ * What the policy of a user can say besides S3 actions. `Manage` is all of MinIO's `admin:` actions together. The other two are
+ * allowed unless a statement denies them.
  */
 export type UserAction =
   | "Manage"
-  | "Trace"
   | "ManageOwnServiceAccounts"
   | "ChangeOwnSecret"
   | "AssumeRole"

@@ -2,7 +2,6 @@
  * Reads the policies of users, groups, service accounts and their sessions. These are written for MinIO, which has actions of its
  * own and gives some of Amazon's a wider meaning. docs/reference/policies.md lists the differences. Pure.
  */
-import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
 import type { Action, UserAction } from "./actions.ts";
 import { doubtOfDeny, FOR_SOME_CLAIMS } from "./claim-binding.ts";
 import { type ClaimSource, claimNamedBy, claimVariablesIn, NO_CLAIMS } from "./claims.ts";
@@ -36,7 +35,6 @@ const ALSO_ALLOWED: readonly (readonly [Action, Action])[] = [
 /** A Deny of any of these names takes the action away. Managing is also taken away by every other `admin:` name. */
 const DENIED_BY: readonly (readonly [UserAction, readonly string[]])[] = [
   ["Manage", ["admin:*"]],
-  ["Trace", ["admin:servertrace"]],
   ["ManageOwnServiceAccounts", ["admin:createserviceaccount", "admin:updateserviceaccount", "admin:removeserviceaccount"]],
   ["ChangeOwnSecret", ["admin:createuser"]],
   ["AssumeRole", ["sts:assumerole"]],
@@ -84,7 +82,7 @@ function statementsOf(source: StatementSource, dialect: Dialect): readonly State
   const ofS3 = isAboutS3 ? s3Statement(source, dialect) : undefined;
   // `*` and NotAction reach beyond S3 only if the statement is not limited to some buckets.
   const isEverywhere = ofS3 === undefined || ofS3.resources.some((pattern) => matches(pattern, "")) !== ofS3.isNotResource;
-  const actions = userActionsOf(source, dialect, names, isEverywhere);
+  const actions = userActionsOf(source, names, isEverywhere);
   const others: Statement = {
     effect,
     principals: new Set([EVERYBODY]),
@@ -139,38 +137,15 @@ function withoutCorsDeletion(names: string | string[] | undefined, takesAway: bo
   );
 }
 
-function userActionsOf(
-  source: StatementSource,
-  dialect: Dialect,
-  spelled: readonly string[],
-  isEverywhere: boolean,
-): Set<UserAction> {
-  const { Effect, Action } = source;
+function userActionsOf({ Effect, Action }: StatementSource, spelled: readonly string[], isEverywhere: boolean): Set<UserAction> {
   const names = spelled.map((name) => name.toLowerCase());
-  if (Effect === "Allow") {
-    if (Action === undefined) return new Set();
-    if (names.includes("admin:*")) return new Set(["Manage", "Trace"]);
-    return new Set(names.includes("admin:servertrace") && hasKnownConditions(source, dialect) ? ["Trace"] : []);
-  }
+  if (Effect === "Allow") return new Set(Action !== undefined && names.includes("admin:*") ? ["Manage"] : []);
   const patterns = names.filter((name) => name !== "*" || isEverywhere).map(wildcard);
   const isNamed = (name: string): boolean => patterns.some((pattern) => matches(pattern, name));
   const isDenied = (name: string): boolean => (Action === undefined ? isEverywhere && !isNamed(name) : isNamed(name));
   const denied = new Set(DENIED_BY.flatMap(([action, all]) => (all.some(isDenied) ? action : [])));
   if (Action !== undefined && names.some((name) => name.startsWith("admin:"))) denied.add("Manage");
   return denied;
-}
-
-/**
- * A stored policy may allow `admin:ServerTrace` under a condition that qdfs cannot check. It stays valid, and allows no trace.
- */
-function hasKnownConditions(source: StatementSource, dialect: Dialect): boolean {
-  try {
-    conditionsOf(source, dialect);
-    return true;
-  } catch (error) {
-    if (error instanceof BucketError) return false;
-    throw error;
-  }
 }
 
 function wildcard(text: string): Pattern {

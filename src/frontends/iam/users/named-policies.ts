@@ -14,7 +14,7 @@ function allowEverywhere(...actions: readonly string[]): object {
   return { Effect: "Allow", Action: actions, Resource: ["arn:aws:s3:::*"] };
 }
 
-/** Of these, only `ServerTrace` allows something in qdfs. */
+/** Like all narrower `admin:` actions, these allow nothing in qdfs. The policy exists so that scripts can attach it. */
 const DIAGNOSTICS = "BandwidthMonitor ConsoleLog OBDInfo Profiling Prometheus ServerInfo ServerTrace TopLocksInfo";
 
 /** These have the names and the meaning that they have in MinIO. */

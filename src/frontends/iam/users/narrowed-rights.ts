@@ -145,12 +145,12 @@ function adminActionsIn(statements: readonly Statement[]): readonly string[] {
 }
 
 function adminOfUser(subject: string, own: readonly Statement[]): readonly NarrowedRights[] {
-  const actions = adminActionsIn(own).filter((name) => name !== "admin:ServerTrace");
+  const actions = adminActionsIn(own);
   const denies = own.filter((one) => one.effect === "Deny" && one.actions.has("Manage")).map(({ source }) => source);
   const statements = actions.includes("admin:*") ? [] : [{ Effect: "Allow", Action: ["admin:*"] }];
   if (actions.length === 0 || statements.length + denies.length === 0) return [];
   const steps = [...statements.map((one) => `add ${quoted(one)}`), ...denies.map((one) => `remove ${quoted(one)}`)];
-  const why = "because qdfs grants all admin actions or none, apart from admin:ServerTrace";
+  const why = "because qdfs grants all admin actions or none";
   const what = `${subject} loses ${actions.join(", ")}, ${why}. To let it manage all users and their rights, ${steps.join(" and ")}`;
   return [{ actions, statements, denies, what }];
 }

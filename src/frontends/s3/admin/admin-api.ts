@@ -9,7 +9,7 @@ import type { Runtime } from "../../../core/ports.ts";
 import type { Callers } from "../../iam/callers.ts";
 import type { Arrival, CallerContext } from "../../iam/condition-values.ts";
 import { USER_RECHECK_MS } from "../../iam/known-users.ts";
-import { isManager, LOCKS_OUT, mayManageOwnServiceAccounts, mayTrace } from "../../iam/managing.ts";
+import { isManager, LOCKS_OUT, mayManageOwnServiceAccounts } from "../../iam/managing.ts";
 import type { ClusterAccess, Owners } from "../../iam/owners.ts";
 import type { Signer } from "../../iam/sessions.ts";
 import { UserDirectory } from "../../iam/user-directory.ts";
@@ -142,10 +142,14 @@ export class AdminApi implements AdminEndpoint {
 
   async #trace({ query }: S3Request, signed: VerifiedSignature, arrival: Arrival): Promise<S3Response> {
     const { callers, runtime, openTrace, stopping } = this.#parts;
+    // A trace shows the names of all objects, so `admin:ServerTrace` alone is not enough.
     const requireRight = async (): Promise<void> => {
       const signer = await callers.signerOf(signed, USER_RECHECK_MS);
-      if (!mayTrace({ ...arrival, signer, nowMs: signingTimeMs(runtime.clock) }))
-        throw new S3Error("AccessDenied", "To trace requests, you need the key of a user who is allowed admin:ServerTrace.");
+      if (!isManager({ ...arrival, signer, nowMs: signingTimeMs(runtime.clock) }))
+        throw new S3Error(
+          "AccessDenied",
+          "To trace requests, you need the root key, or the key of a user who is allowed admin:*.",
+        );
     };
     await requireRight();
     return await answerTrace({ query, open: openTrace, requireRight, stopping, nowMs: () => runtime.clock.wallMs() });

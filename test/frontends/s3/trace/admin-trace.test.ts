@@ -24,9 +24,8 @@ const USERS = {
   anna: ["readwrite"],
   chief: ["consoleAdmin"],
   doctor: ["diagnostics"],
-  leaver: ["diagnostics"],
+  leaver: ["consoleAdmin"],
   barred: ["consoleAdmin", "no-trace"],
-  doubted: ["unknown-condition"],
 };
 
 let s3: ServedS3;
@@ -35,10 +34,8 @@ beforeAll(async () => {
   s3 = await startS3("secure");
   const register = new UserRegister(s3.client, realRuntime("warn"), await usersAccountKey(s3.client));
   change = (...changes) => register.change(inOrder(...changes), { isS3Key: () => false });
-  const Condition = { StringEquals: { "aws:NoSuchKey": "a" } };
   await change(
     putPolicy("no-trace", policy({ Effect: "Deny", Action: "admin:ServerTrace" })),
-    putPolicy("unknown-condition", policy({ Effect: "Allow", Action: "admin:ServerTrace", Condition })),
     ...Object.entries(USERS).flatMap(([user, names]) => [addUser(user, `${user}-secret`), attachPolicies({ user }, names)]),
     addServiceAccount("chief", "of-chief", { secretKey: "of-chief-secret" }),
   );
@@ -62,16 +59,16 @@ async function statusOf(key, query) {
   return traced.status;
 }
 
-test("only managers and users with admin:ServerTrace may trace, and only with their own secret", async () => {
+test("only managers may trace, and only with their own secret", async () => {
   const xml = await (
     await s3.as(keyOf("chief")).send("POST", "/", { service: "sts", body: "Action=AssumeRole&Version=2011-06-15" })
   ).text();
   const [accessKey, secretKey, token] = ["AccessKeyId", "SecretAccessKey", "SessionToken"].map(
     (name) => xml.match(`<${name}>([^<]+)`)[1],
   );
-  const refused = [...["anna", "barred", "doubted", "of-chief"].map(keyOf), { accessKey, secretKey, token }];
+  const refused = [...["anna", "barred", "doctor", "of-chief"].map(keyOf), { accessKey, secretKey, token }];
   expect(await Promise.all(refused.map((key) => statusOf(key)))).toEqual(refused.map(() => 403));
-  expect(await Promise.all([s3.gateway, keyOf("chief"), keyOf("doctor")].map((key) => statusOf(key)))).toEqual([200, 200, 200]);
+  expect(await Promise.all([s3.gateway, keyOf("chief")].map((key) => statusOf(key)))).toEqual([200, 200]);
 });
 
 test("of the cluster's tokens, only those of admins and gateways may trace", () => {
