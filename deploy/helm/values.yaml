@@ -69,6 +69,9 @@ quorum:
 # disks may fail. Later, use `qdfs storage set`.
 chooseErasureCode: true
 
+# Whether new files are compressed. Only a change of this value is applied, so it does not undo `qdfs storage compress`.
+compress: false
+
 # Gives --yes to the SuperNodes and the backup, so that a shorter QDFS_TOMBSTONE_GRACE or backup.keep applies even if that deletes
 # data at once. Turn it off again when the change has been applied.
 allowPurge: false

@@ -201,6 +201,8 @@ export interface Usage {
   readonly sizeBytes: number;
   /** The size on disk, including all replicas. */
   readonly storedBytes: number;
+  /** How much larger `storedBytes` would be without compression. Absent if nothing is compressed. */
+  readonly savedBytes?: number | undefined;
   readonly incomplete: string;
   readonly reclaimable?: readonly {
     readonly why: string;

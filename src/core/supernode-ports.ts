@@ -1,6 +1,7 @@
 /** The interfaces between a SuperNode and the outside world, besides those that every process has (ports.ts). */
 
 import type { Path } from "./base/ids.ts";
+import type { Savings } from "./base/savings.ts";
 import type {
   Ballot,
   ClusterEvent,
@@ -92,7 +93,7 @@ export interface QuorumChanger {
 }
 
 /** A file in the catalogue: its current version as of `ballot`. */
-export interface CatalogueFile {
+export interface CatalogueFile extends Savings {
   readonly path: Path;
   readonly ballot: Ballot;
   /** The file's partition. It is the same for all ballots of a path. */
@@ -209,8 +210,10 @@ export interface CataloguePage {
 export type NamesQuery = Omit<NamesRequest, "eventual" | "known" | "times" | "subdirectories">;
 export type FoundNames = Omit<NamePage, "incomplete" | "tag">;
 
-/** Totals of files that are not tombstones. Directory markers do not count as files. */
-export interface CatalogueTotals {
+/**
+ * Totals of files that are not tombstones. Directory markers do not count as files. Those of a partition may lack the savings.
+ */
+export interface CatalogueTotals extends Savings {
   readonly files: number;
   readonly sizeBytes: number;
   /** Bytes in one replica, as in CatalogueFile. */

@@ -255,6 +255,7 @@ export const clusterMap: fc.Arbitrary<ClusterMap> = fc
         keepForMs: 0,
         autoPurge: false,
         keepFreePercent: 0,
+        compress: false,
         source: 0,
         supernodes: 0,
       },

@@ -170,6 +170,16 @@ describe.if(LONG)("the Helm chart", () => {
       expect(env.find(({ name }) => name === "AWS_SECRET_ACCESS_KEY").valueFrom.secretKeyRef.name).toBe("mine");
     });
 
+    test.each([
+      ["compress=true", "--compress"],
+      ["compress=false", "--no-compress"],
+    ])("%s gives the SuperNodes %s", async (values, flag) => {
+      const { spec } = (await render(values)).find(
+        (one) => one?.metadata.name === "qdfs-supernode" && one.kind === "StatefulSet",
+      );
+      expect(spec.template.spec.containers[0].command.at(-1)).toBe(flag);
+    });
+
     test.each([false, true])("allowPurge=%p decides whether the SuperNodes and the backup get --yes", async (isAllowed) => {
       const objects = await render(`backup.to=s3://far/store,backup.existingSecret=mine,allowPurge=${isAllowed}`);
       const specOf = (name: string) => objects.find((one) => one?.metadata.name === name && /Set|Job/.test(one.kind)).spec;

@@ -35,7 +35,7 @@ function fabricate(root: string, records: number): void {
   catalogue.prepare("ATTACH ? AS node").run(bench.path);
   catalogue.prepare("INSERT INTO main.cursors VALUES (?, ?)").run(disk.identity.diskId, records);
   catalogue.exec(`DROP INDEX files_by_sequence; DROP INDEX files_by_directory;
-    INSERT INTO files SELECT 0, path, 1, 1, sequence, 1, 0, 1, 100, 100, 0, 0, '', random, 0, 0, random, sequence, '' FROM paths`);
+    INSERT INTO files SELECT 0, path, 1, 1, sequence, 1, 0, 1, 100, 100, 0, 0, '', random, 0, 0, random, sequence, '', 0, 0 FROM paths`);
   catalogue.close();
   new SqliteMapStore(superNode.file("map.db")).close();
   for (const directory of [disk, superNode]) {

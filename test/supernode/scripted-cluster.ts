@@ -163,7 +163,7 @@ export class ScriptedNode {
   }
 }
 
-type Settings = Pick<SuperNodeParts, "expect" | "replaceAfterMs">;
+type Settings = Pick<SuperNodeParts, "expect" | "replaceAfterMs" | "retention">;
 
 export class ScriptedCluster implements SessionDialer {
   readonly runtime = new FakeRuntime();

@@ -40,7 +40,7 @@ spec:
       containers:
         - name: supernode
           {{- include "qdfs.container" . | nindent 10 }}
-          command: [tini, --, bash, /config/supernode.sh{{ if .Values.allowPurge }}, --yes{{ end }}]
+          command: [tini, --, bash, /config/supernode.sh, {{ if .Values.compress }}--compress{{ else }}--no-compress{{ end }}{{ if .Values.allowPurge }}, --yes{{ end }}]
           env:
             - { name: NAME, value: {{ quote $name }} }
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }

@@ -379,7 +379,7 @@ export const VERBS: readonly Verb[] = [
     name: "storage",
     roles: ["other"],
     category: "Routine maintenance",
-    summary: "show or choose copies or erasure coding for large files",
+    summary: "show or choose copies, erasure coding and compression",
     load: async () => (await import("../commands/maintenance/storage.ts")).STORAGE_COMMANDS,
   },
   {

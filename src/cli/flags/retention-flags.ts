@@ -46,6 +46,7 @@ export interface RetentionFlags {
   readonly keepFor: string | undefined;
   readonly autoPurge?: string | undefined;
   readonly keepFree?: string | undefined;
+  readonly compress?: boolean | undefined;
   readonly yes?: boolean | undefined;
 }
 
@@ -60,6 +61,7 @@ export function retentionOf({
   keepFor,
   autoPurge,
   keepFree,
+  compress,
   yes,
 }: RetentionFlags): Retention {
   return {
@@ -69,6 +71,7 @@ export function retentionOf({
     keepForMs: keepFor === undefined ? undefined : keepFor === NO_AGE_LIMIT ? 0 : parseAge(keepFor, "--keep-for"),
     autoPurge: autoPurge === undefined ? undefined : parseAutoPurge(autoPurge),
     keepFreePercent: keepFree === undefined ? undefined : parseKeepFree(keepFree),
+    compress,
     yes: yes || undefined,
   };
 }

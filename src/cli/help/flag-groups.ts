@@ -6,8 +6,8 @@ const GROUPS: Readonly<Record<string, string>> = {
     domain trusted-proxy`,
   Cluster: `supernode supernode-file join machine nodes supernodes gateways quorum expect zone host-id weight weights
     restart-nodes replace-after rebalance-rate adaptive-calm adaptive-dwell no-rest`,
-  Storage: `data volumes temp existing bucket provision capacity storage drop-copies-after direct-shards accept-risk stripes-speed
-    scrub-period tombstone-grace orphan-age keep-versions keep-for auto-purge keep-free yes cache cache-size no-zero-copy`,
+  Storage: `data volumes temp existing bucket provision capacity storage drop-copies-after direct-shards accept-risk compress
+    stripes-speed scrub-period tombstone-grace orphan-age keep-versions keep-for auto-purge keep-free yes cache cache-size no-zero-copy`,
   Security: `s3-access-key-file s3-secret-key-file cluster-secret-file secrets-file secure insecure allow-other recovery-key
     recovery-key-file keys-from tls-cert tls-key certs-dir oidc ldap cors-origin public-metrics encrypt key-file old-key-file`,
   Logs: "log-format access-log access-log-size audit audit-size audit-anchor audit-webhook webhook queue webhook-format",

@@ -30,6 +30,7 @@ import { reserveRange } from "../../host/supervisor/port-ranges.ts";
 import { WaitingLog } from "../../host/supervisor/waiting-log.ts";
 import { chooseProtection, setStorage } from "../administration/storage.ts";
 import { checkChildFlags } from "../flags/child-flags.ts";
+import { compressOfServer } from "../flags/compress-flag.ts";
 import { DEFAULTS } from "../flags/defaults.ts";
 import { keyFilesOf } from "../flags/encryption-flags.ts";
 import { applyMemory, budgetBytesOf } from "../flags/memory-flag.ts";
@@ -198,6 +199,7 @@ export async function runMachine(output: Output, command: MachineCommand): Promi
     superFlags: command.childArguments("supernode", {
       ...passedOn,
       ...(move && retentionFlagsOfMove(flags, say)),
+      compress: compressOfServer(flags.compress, encryption.flags, output),
       memory: memoryOf("supernode"),
     }),
     carryOver: (admin, anonymous, wasOpen) => carryOver(admin, anonymous, { runtime, wasOpen, say }),

@@ -18,6 +18,7 @@ export interface OverridingFlags extends CertificateFlags, KeyFlags {
   readonly host?: string | undefined;
   readonly corsOrigin?: readonly string[] | undefined;
   readonly region?: string | undefined;
+  readonly compress?: boolean | undefined;
 }
 
 export interface MinioCheck {
@@ -51,7 +52,7 @@ export function checkMinioVariables(flags: OverridingFlags, env: Environment): M
 
 /** What the check of MinIO's stored settings must know about the variables. A flag counts as the variable that it replaces. */
 export function setupOf(
-  { corsOrigin, region }: Pick<OverridingFlags, "corsOrigin" | "region">,
+  { corsOrigin, region, compress }: Pick<OverridingFlags, "corsOrigin" | "region" | "compress">,
   env: Environment,
 ): Pick<ServerSetup, "variables" | "problemsOf"> {
   return {
@@ -59,6 +60,7 @@ export function setupOf(
       ...env,
       ...(corsOrigin !== undefined && { MINIO_API_CORS_ALLOW_ORIGIN: corsOrigin.join() }),
       ...(region !== undefined && { MINIO_SITE_REGION: region }),
+      ...(compress !== undefined && { MINIO_COMPRESSION_ENABLE: String(compress), MINIO_COMPRESSION_ALLOW_ENCRYPTION: "on" }),
     },
     problemsOf(variables) {
       const problems: string[] = [];

@@ -13,6 +13,8 @@ import type { ProviderConfig } from "../../frontends/iam/oidc/config.ts";
 import { kindOf, type TargetOptions } from "../../frontends/s3/notifications/target.ts";
 import { isMissing } from "../../host/local/local-failure.ts";
 import { type Environment, secretOfVariable } from "../../host/local/small-file.ts";
+import { COMPRESSION_VARIABLES, isSwitchedOn } from "../../host/minio/compression-setting.ts";
+import { isSwitchedOff } from "../../host/minio/server-setup.ts";
 import { asDataDirFailure, isMachineDirectory, isServerDirectory } from "../../host/supervisor/up-directory.ts";
 import { parseBucket } from "../flags/bucket-flag.ts";
 import { PORT_MAX } from "../flags/options.ts";
@@ -104,6 +106,10 @@ export function minioSettingsOf(all: Environment, onProblem: OnProblem = throwPr
   for (const text of minioAuditOf(env, read).problems) onProblem(new QdfsError("BAD_USAGE", text));
   const notify = minioTargetsOf(env, read);
   for (const text of notify.problems) onProblem(new QdfsError("BAD_USAGE", text));
+  for (const name of Object.values(COMPRESSION_VARIABLES).flat()) {
+    const value = read(name) ?? "off";
+    if (!isSwitchedOn(value) && !isSwitchedOff(value)) onProblem(new QdfsError("BAD_USAGE", `${name} must be on or off`));
+  }
   attempt(onProblem, () => requireRootAccess(env));
   read("MINIO_API_ROOT_ACCESS", ...MINIO_KEY_VARIABLES.flat().flatMap((name) => [name, `${name}_FILE`]));
   read("MINIO_OPTS");

@@ -29,7 +29,7 @@ import type { StartedCluster } from "./started-cluster.ts";
 
 const WATCH_INTERVAL_MS = 5_000;
 
-export interface TakeoverFlags extends VolumeFlags, PrepareFlags, Pick<OverridingFlags, "corsOrigin" | "region"> {
+export interface TakeoverFlags extends VolumeFlags, PrepareFlags, Pick<OverridingFlags, "corsOrigin" | "region" | "compress"> {
   readonly kmsKey: Uint8Array | undefined;
   readonly compat?: boolean;
 }

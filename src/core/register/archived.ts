@@ -52,8 +52,15 @@ export function archivedAt({ older }: Head, index: number): number | undefined {
 }
 
 /** Builds the head's `older` field, which describes versions that the head does not hold. Undefined if there are none. */
-export function olderWith(current: number, last: number, archived: readonly number[], storedBytes: number): Older | undefined {
-  if (archived.length > 0) return { last, archived, storedBytes: Math.max(0, storedBytes) };
+export function olderWith(
+  current: number,
+  last: number,
+  archived: readonly number[],
+  storedBytes: number,
+  savedBytes: number = 0,
+): Older | undefined {
+  if (archived.length > 0)
+    return { last, archived, storedBytes: Math.max(0, storedBytes), ...(savedBytes > 0 && { savedBytes }) };
   return last > current ? { last, archived, storedBytes: 0 } : undefined;
 }
 

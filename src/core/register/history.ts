@@ -2,6 +2,7 @@
 
 import { isLocked } from "../cluster/retention/locks.ts";
 import { isKept, type Periods } from "../cluster/retention/versioning.ts";
+import { savedBytesOf } from "../wire/extents.ts";
 import type { Head, Version } from "../wire/generated/messages.ts";
 import { lastNumber, olderWith, withArchived } from "./archived.ts";
 import { fileIdOf, withoutClaim } from "./file-id.ts";
@@ -51,9 +52,10 @@ export function versionsBeyondRetention({ current, history }: Head, keepVersions
 export function archiving(head: Head, versions: readonly Version[]): Head {
   const archived = versions.reduce((ranges, { version }) => withArchived(ranges, version), head.older?.archived ?? []);
   const storedBytes = versions.reduce((sum, { sizeBytes }) => sum + sizeBytes, head.older?.storedBytes ?? 0);
+  const savedBytes = versions.reduce((sum, version) => sum + savedBytesOf(version), head.older?.savedBytes ?? 0);
   const newest = versions[0]?.version ?? 0;
   const history = head.history.filter(({ version }) => version > newest);
-  return { ...head, history, older: olderWith(head.current.version, lastNumber(head), archived, storedBytes) };
+  return { ...head, history, older: olderWith(head.current.version, lastNumber(head), archived, storedBytes, savedBytes) };
 }
 
 /**

@@ -10,7 +10,7 @@ import { isLocked, mayRelock, withoutLock } from "../cluster/retention/locks.ts"
 import { isCovered, type Keep } from "../cluster/retention/mirror-keep.ts";
 import { keptFromMs, type Periods } from "../cluster/retention/versioning.ts";
 import { ARCHIVED_RANGES_MAX, HEADERS_BYTES_MAX, METADATA_BYTES_MAX } from "../limits.ts";
-import { plainExtents } from "../wire/extents.ts";
+import { plainExtents, savedBytesOf } from "../wire/extents.ts";
 import type {
   Amend,
   Discard,
@@ -179,7 +179,13 @@ function addVersion({ base, mutate, terms, lookups: { periods = [] } }: Context,
     history: isReplaced || isArchivedAgain(base, mutate) ? base.history : historyAfter(base, version, terms, periods, droppedId),
     window: base.window,
     forgotten: base.forgotten,
-    older: olderWith(version.version, version.version, base.older?.archived ?? [], base.older?.storedBytes ?? 0),
+    older: olderWith(
+      version.version,
+      version.version,
+      base.older?.archived ?? [],
+      base.older?.storedBytes ?? 0,
+      base.older?.savedBytes,
+    ),
     leases: leasesAfterVersion(base, mutate),
     leftOut: mutate.leftOut?.next,
   };
@@ -264,17 +270,21 @@ function applyDiscard({ base, lookups }: Context, { version }: Discard): Applied
 /** The head without one version. If that was the current one, the one before it is current again. */
 function withoutVersion(base: Head, number: number, { archived: discarded, recalled }: ExternalLookups): Head {
   const archived = withoutArchived(base.older?.archived ?? [], number);
-  const storedBytes = (base.older?.storedBytes ?? 0) - (isArchived(base, number) ? (discarded?.sizeBytes ?? 0) : 0);
+  const gone = (isArchived(base, number) ? discarded : undefined) ?? NO_VERSION;
+  const storedBytes = (base.older?.storedBytes ?? 0) - gone.sizeBytes;
+  const savedBytes = (base.older?.savedBytes ?? 0) - savedBytesOf(gone);
   const last = lastNumber(base);
   if (base.current.version !== number) {
     const history = base.history.filter(({ version }) => version !== number);
-    return { ...base, history, older: olderWith(base.current.version, last, archived, storedBytes) };
+    return { ...base, history, older: olderWith(base.current.version, last, archived, storedBytes, savedBytes) };
   }
   const [next, ...history] = base.history;
-  if (next !== undefined) return { ...base, current: next, history, older: olderWith(next.version, last, archived, storedBytes) };
+  if (next !== undefined)
+    return { ...base, current: next, history, older: olderWith(next.version, last, archived, storedBytes, savedBytes) };
   const current = recalled ?? NO_VERSION;
   const left = archivedUpTo(archived, current.version - 1);
-  return { ...base, current, older: olderWith(current.version, last, left, storedBytes - current.sizeBytes) };
+  const older = olderWith(current.version, last, left, storedBytes - current.sizeBytes, savedBytes - savedBytesOf(current));
+  return { ...base, current, older };
 }
 
 function checkAttributes({ base, terms }: Context, attributes: SetAttributes): ErrorCode | undefined {

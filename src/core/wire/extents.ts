@@ -95,6 +95,10 @@ export function storedSizeOf(version: VersionExtents): number {
   return chunksOf(version).reduce((sum, chunk) => sum + asStored(chunk).sizeBytes, 0);
 }
 
+export function savedBytesOf(version: VersionExtents): number {
+  return version.sizeBytes - storedSizeOf(version);
+}
+
 /** A chunk with its number and its offset in a version. */
 export interface PlacedChunk extends NamedChunk {
   readonly index: number;

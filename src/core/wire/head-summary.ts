@@ -4,7 +4,9 @@
  * `head-summary.test.ts` checks this file against the codec and against the field numbers of head.proto.
  */
 import { messageOf, QdfsError } from "../base/errors.ts";
-import { Kind } from "./generated/messages.ts";
+import { codecOf } from "./codec.ts";
+import { savedBytesOf } from "./extents.ts";
+import { type Extent, Kind } from "./generated/messages.ts";
 import { withHeader } from "./object-labels.ts";
 import { isOldName, MOVED_TO } from "./rename-record.ts";
 import { StrictReader } from "./strict-reader.ts";
@@ -13,6 +15,8 @@ export interface VersionSummary {
   version: number;
   tombstone: boolean;
   sizeBytes: number;
+  /** What compression saves of `sizeBytes`, if anything. */
+  savedBytes?: number;
   modifiedAtMs: number;
   writtenAtMs: number;
   checksum: string;
@@ -33,8 +37,12 @@ export interface HeadSummary {
   readonly previous: VersionSummary | undefined;
   /** Only for the old name of a moved file: the size of the version that was moved, or 0 if the head does not keep it. */
   readonly movedBytes?: number;
+  /** What compression saves of `movedBytes`, if anything. */
+  readonly movedSavedBytes?: number;
   /** Bytes of all kept versions in one copy, including the current one and archived ones. */
   readonly storedBytes: number;
+  /** What compression saves of `storedBytes`, if anything. */
+  readonly allSavedBytes?: number;
   /** Number of earlier versions that are kept. Deletions only count if they are archived. */
   readonly oldVersions: number;
   /** The operation (`random`) that created the current version, if that is the only kept one and not a deletion. */
@@ -49,7 +57,7 @@ export interface HeadSummary {
 
 /** Field numbers of head.proto. */
 const HEAD = { CURRENT: 1, HISTORY: 2, OLDER: 5 } as const;
-const OLDER = { LAST: 1, ARCHIVED: 2, STORED: 3 } as const;
+const OLDER = { LAST: 1, ARCHIVED: 2, STORED: 3, SAVED: 4 } as const;
 const VERSION = {
   VERSION: 1,
   TOMBSTONE: 2,
@@ -59,6 +67,7 @@ const VERSION = {
   WRITTEN: 6,
   CHECKSUM: 7,
   BY: 11,
+  EXTENTS: 12,
   KIND: 14,
   HEADERS: 16,
   FILE_ID: 17,
@@ -66,6 +75,7 @@ const VERSION = {
 const OPERATION = { RANDOM: 2 } as const;
 /** An entry of a map. */
 const ENTRY = { KEY: 1, VALUE: 2 } as const;
+const extentCodec = codecOf("Extent");
 
 /** @throws QdfsError BAD_REQUEST if the bytes are not a head */
 export function summarizeHead(bytes: Uint8Array): HeadSummary {
@@ -200,16 +210,21 @@ function readHead(reader: StrictReader): HeadSummary {
   const archive = readArchive(reader);
   const isSole = versions.length === 1 && archive.count === 0 && !current?.tombstone;
   const isMoved = current?.tombstone && isOldName(versions, ({ isMove }) => isMove === true);
+  const moved = isMoved ? versions.find(({ tombstone }) => !tombstone) : undefined;
+  const archiveSavedBytes = asCount(Math.min(archive.savedBytes, archive.storedBytes));
+  const allSavedBytes = asCount(versions.reduce((sum, { savedBytes = 0 }) => sum + savedBytes, archiveSavedBytes));
   return {
     current: current ?? emptyVersion(),
     previous,
     storedBytes: asCount(storedBytes + archive.storedBytes),
+    ...(allSavedBytes > 0 && { allSavedBytes }),
     oldVersions: asCount(oldVersions + archive.count),
     soleOperation: isSole ? currentOperation(reader) : undefined,
     last: Math.max(current?.version ?? 0, archive.last),
     kept,
     replacing,
-    ...(isMoved && { movedBytes: versions.find(({ tombstone }) => !tombstone)?.sizeBytes ?? 0 }),
+    ...(isMoved && { movedBytes: moved?.sizeBytes ?? 0 }),
+    ...(moved?.savedBytes && { movedSavedBytes: moved.savedBytes }),
   };
 }
 
@@ -225,9 +240,10 @@ function asCount(sum: number): number {
 }
 
 /** What the rest of a head says of archived versions. */
-function readArchive(reader: StrictReader): { readonly count: number; readonly storedBytes: number; readonly last: number } {
+function readArchive(reader: StrictReader): Readonly<Record<"count" | "storedBytes" | "savedBytes" | "last", number>> {
   const ranges: number[] = [];
   let last = 0;
+  let savedBytes = 0;
   let storedBytes = 0;
   while (reader.pos < reader.len) {
     const tag = reader.exact32();
@@ -240,17 +256,19 @@ function readArchive(reader: StrictReader): { readonly count: number; readonly s
       const inner = reader.exact32();
       if (inner >>> 3 === OLDER.ARCHIVED) reader.uint64s(inner, ranges);
       else if (inner >>> 3 === OLDER.STORED) storedBytes = reader.uint64();
+      else if (inner >>> 3 === OLDER.SAVED) savedBytes = reader.uint64();
       else if (inner >>> 3 === OLDER.LAST) last = reader.uint64();
       else reader.skip(inner);
     }
     reader.len = outer;
   }
   const count = ranges.reduce((sum, number, at) => (at % 2 === 0 ? sum - number + 1 : sum + number), 0);
-  return { count, storedBytes, last };
+  return { count, storedBytes, savedBytes, last };
 }
 
 function readVersion(reader: StrictReader, end: number): VersionSummary {
   const version = emptyVersion();
+  const extents: Extent[] = [];
   while (reader.pos < end) {
     const tag = reader.exact32();
     switch (tag >>> 3) {
@@ -275,6 +293,9 @@ function readVersion(reader: StrictReader, end: number): VersionSummary {
       case VERSION.BY:
         version.by = reader.string();
         break;
+      case VERSION.EXTENTS:
+        extents.push(extentCodec.decode(reader.bytes()));
+        break;
       case VERSION.KIND:
         version.kind = reader.uint32() === Kind.LINK ? Kind.LINK : Kind.FILE;
         break;
@@ -289,6 +310,8 @@ function readVersion(reader: StrictReader, end: number): VersionSummary {
         reader.skip(tag);
     }
   }
+  const savedBytes = extents.length === 0 ? 0 : savedBytesOf({ sizeBytes: version.sizeBytes, extents });
+  if (savedBytes > 0) version.savedBytes = Math.min(savedBytes, version.sizeBytes);
   return version;
 }
 

@@ -11,7 +11,7 @@ import type { Periods } from "../../core/cluster/retention/versioning.ts";
 import { FILES_IN_FLIGHT } from "../../core/limits.ts";
 import type { Reclaimable, UsageReply } from "../../core/wire/generated/messages.ts";
 
-/** Sizes of one copy. Every stored version is in exactly one of them. */
+/** Sizes of the content, in one copy. Every stored version is in exactly one of them. */
 export interface SizesByKind {
   readonly currentBytes: number;
   /** Earlier versions of files that exist or were moved. */
@@ -31,18 +31,19 @@ export interface SplitUsage {
 export async function usageOf(client: Client, path: Path): Promise<SplitUsage> {
   const whole = await client.usage(path, { reclaimable: true });
   const { n } = client.map.policy;
-  const { files = 0, sizeBytes: movedBytes = 0, storedBytes = 0 } = whole.oldNames ?? {};
+  const { files = 0, sizeBytes: movedBytes = 0, storedBytes = 0, savedBytes = 0, allSavedBytes = 0 } = whole.oldNames ?? {};
+  const plus = (row: Reclaimable, contentBytes: number, moreSavedBytes: number): Reclaimable => ({
+    ...row,
+    sizeBytes: row.sizeBytes + n * (contentBytes - moreSavedBytes),
+    ...(moreSavedBytes !== 0 && { savedBytes: (row.savedBytes ?? 0) + n * moreSavedBytes }),
+  });
   const reclaimable = whole.reclaimable?.flatMap((row): Reclaimable[] => {
-    if (row.why === "old-versions") return [{ ...row, sizeBytes: row.sizeBytes + n * (storedBytes - movedBytes) }];
+    if (row.why === "old-versions") return [plus(row, storedBytes - movedBytes, allSavedBytes - savedBytes)];
     if (row.why !== "trash" || files === 0) return [row];
+    const when = "like the trash, but for large files the new names share these bytes";
     return [
-      { ...row, count: row.count - files, sizeBytes: row.sizeBytes - n * storedBytes },
-      {
-        why: "moved",
-        count: files,
-        sizeBytes: n * movedBytes,
-        when: "like the trash, but for large files the new names share these bytes",
-      },
+      plus({ ...row, count: row.count - files }, -storedBytes, -allSavedBytes),
+      plus({ why: "moved", count: files, sizeBytes: 0, when }, movedBytes, savedBytes),
     ];
   });
   const reply = { ...whole, reclaimable };
@@ -93,6 +94,8 @@ export async function unfinishedUploadBytes(client: Client, directory: Path): Pr
   return absent.length + failures > 0 ? null : Math.round(unfinishedBytes / client.map.policy.n);
 }
 
+/** The size of the content, however it is stored. */
 function bytesOf(client: Client, { reclaimable }: UsageReply, kind: string): number {
-  return Math.round((reclaimable?.find(({ why }) => why === kind)?.sizeBytes ?? 0) / client.map.policy.n);
+  const { sizeBytes = 0, savedBytes = 0 } = reclaimable?.find(({ why }) => why === kind) ?? {};
+  return Math.round((sizeBytes + savedBytes) / client.map.policy.n);
 }

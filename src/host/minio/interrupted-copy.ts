@@ -32,10 +32,11 @@ interface FreeingParts {
 
 /** What the cluster has in this bucket. In place, that includes the objects whose latest version is a delete marker. */
 export async function storedIn(client: Client, bucket: string, { isResumedInPlace = false }: FreeingParts): Promise<Amount> {
-  const { storedBytes, files, reclaimable } = await client.usage(`/${bucket}`, { reclaimable: isResumedInPlace });
+  const { storedBytes, savedBytes = 0, files, reclaimable } = await client.usage(`/${bucket}`, { reclaimable: isResumedInPlace });
   const [trash, old] = ["trash", "old-versions"].map((kind) => reclaimable?.find(({ why }) => why === kind));
   const versions = files + (trash?.count ?? 0) + (old?.count ?? 0);
-  return { versions, sizeBytes: (storedBytes + (trash?.sizeBytes ?? 0)) / client.map.policy.n };
+  const contentBytes = storedBytes + savedBytes + (trash?.sizeBytes ?? 0) + (trash?.savedBytes ?? 0);
+  return { versions, sizeBytes: contentBytes / client.map.policy.n };
 }
 
 /** Returns whether there was anything to free. Versions, prepared content and the uploads of others stay. */

@@ -12,6 +12,7 @@ import { codeOf } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { BoundedCache } from "../../core/base/memory/bounded-cache.ts";
 import { isInternalName, isMultipart, isRegisterName } from "../../core/base/register-name.ts";
+import { savingsOf } from "../../core/base/savings.ts";
 import { configurationOf, isReplica, partitionOf } from "../../core/cluster/map/map.ts";
 import { deadOf } from "../../core/cluster/map/standing.ts";
 import { hasSeveral } from "../../core/cluster/map/supernodes.ts";
@@ -453,6 +454,7 @@ function listedFile(path: Path, partition: number, ballot: Ballot, head: HeadSum
     ...(movedBytes !== undefined && { moved: true }),
     sizeBytes: movedBytes ?? content.sizeBytes,
     storedBytes,
+    ...savingsOf((movedBytes === undefined ? content.savedBytes : head.movedSavedBytes) ?? 0, head.allSavedBytes ?? 0),
     oldVersions,
     modifiedAtMs: content.modifiedAtMs,
     writtenAtMs: current.writtenAtMs,

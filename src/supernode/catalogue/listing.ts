@@ -175,9 +175,11 @@ export class Listing {
     const prefix = checkedDirectory(request.prefix);
     const incomplete = await this.#listingWait.untilComplete(this.#directoryScope(prefix, ""));
     const live = this.#shown.usage(prefix);
-    const { files, sizeBytes, storedBytes } = live;
+    const { files, sizeBytes, storedBytes, allSavedBytes = 0 } = live;
     const past = request.past && { wholeSinceMs: this.#catalogue.past.sinceMs(prefix) };
-    const usage = { files, sizeBytes, storedBytes: storedBytes * this.#map().policy.n, incomplete, ...past };
+    const { n } = this.#map().policy;
+    const [spaceBytes, savedBytes] = [(storedBytes - allSavedBytes) * n, allSavedBytes * n];
+    const usage = { files, sizeBytes, storedBytes: spaceBytes, ...(savedBytes > 0 && { savedBytes }), incomplete, ...past };
     if (!request.reclaimable) return usage;
     const { versionedSinceMs } = request;
     return {

@@ -24,17 +24,21 @@ export function reclaimable({ policy, live, trash, garbage }: ReclaimableInput):
   const grace = formatDuration(tombstoneGraceMs(policy));
   const sooner = policy.autoPurge ? "; sooner if a disk runs low" : "";
   const newer = keepVersions === 1 ? "a newer version exists" : `${keepVersions} newer versions exist`;
+  const spaceOf = (contentBytes: number, savedBytes: number): Pick<Reclaimable, "sizeBytes" | "savedBytes"> => ({
+    sizeBytes: (contentBytes - savedBytes) * n,
+    ...(savedBytes > 0 && { savedBytes: savedBytes * n }),
+  });
   const rows: Reclaimable[] = [
     {
       why: "old-versions",
       count: live.oldVersions,
-      sizeBytes: (live.storedBytes - live.sizeBytes) * n,
+      ...spaceOf(live.storedBytes - live.sizeBytes, (live.allSavedBytes ?? 0) - (live.savedBytes ?? 0)),
       when: `${aged}once ${newer}, or when the file is erased from the trash${sooner}${KEPT}`,
     },
     {
       why: "trash",
       count: trash.files,
-      sizeBytes: trash.storedBytes * n,
+      ...spaceOf(trash.storedBytes, trash.allSavedBytes ?? 0),
       when: `${grace} after the deletion, when every replica is up${sooner}${KEPT}`,
     },
   ];

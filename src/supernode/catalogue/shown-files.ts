@@ -7,6 +7,7 @@
 
 import type { Path } from "../../core/base/ids.ts";
 import { isAtOrBelow, isMarker, markerOf, unmarked } from "../../core/base/register-name.ts";
+import { addSavings, type Savings, savingsOf } from "../../core/base/savings.ts";
 import { compareUtf8 } from "../../core/base/utf8-order.ts";
 import { formatBallot } from "../../core/register/ballot.ts";
 import type {
@@ -76,19 +77,21 @@ export class ShownFiles implements Source {
   }
 
   usage(prefix: Path): CatalogueUsage {
-    const usage = { ...this.#store.usage(prefix) };
+    const { savedBytes, allSavedBytes, ...usage } = { ...this.#store.usage(prefix) };
+    let savings: Savings = savingsOf(savedBytes ?? 0, allSavedBytes ?? 0);
     const count = (file: CatalogueFile | undefined, sign: 1 | -1): void => {
       if (file === undefined || file.tombstone || file.version === 0) return;
       usage.files += sign;
       usage.sizeBytes += sign * file.sizeBytes;
       usage.storedBytes += sign * file.storedBytes;
       usage.oldVersions += sign * file.oldVersions;
+      savings = addSavings(savings, file, sign);
     };
     for (const file of this.#doubtful().filter(({ path }) => !isMarker(path) && isAtOrBelow(path, prefix))) {
       count(this.#store.entry(file.path), -1);
       count(file, 1);
     }
-    return usage;
+    return { ...usage, ...savings };
   }
 
   #below(prefix: string): readonly CatalogueFile[] {

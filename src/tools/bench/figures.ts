@@ -67,6 +67,14 @@ export class Figures {
     return markdownTable(["", ...COMPARED, ...[...this.#costs.keys()].map((title) => `${title}: qdfs; MinIO`)], rows);
   }
 
+  /** Shows only the further columns, each with the figures of qdfs and of MinIO. */
+  pairs(title: string): Block {
+    const costs = [...this.#costs.values()];
+    const names = [...new Set(costs.flatMap((figures) => figures.#all("row")))];
+    const rows = names.map((row) => [row, ...costs.map((figures) => figures.#pair(row).map(formatFigure).join("; "))]);
+    return markdownTable([`${title}: qdfs; MinIO`, ...this.#costs.keys()], rows);
+  }
+
   /** The ratio of the medians. Its range goes from the worst round to the best. */
   #formatRatio(row: string, kind: "rates" | "times"): string {
     const ratioOf = (ours: number, theirs = Number.NaN): number => (kind === "rates" ? ours / theirs : theirs / ours);

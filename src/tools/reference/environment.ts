@@ -73,6 +73,8 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     "MINIO_SITE_REGION MINIO_REGION MINIO_REGION_NAME": "the region",
     MINIO_STORAGE_CLASS_STANDARD:
       "`EC:m` says how many disks of a new store may fail, from 1 to 4. The quorum and the erasure code follow from that",
+    "MINIO_COMPRESSION_ENABLE MINIO_COMPRESS_ENABLE MINIO_COMPRESS": "`on` is `--compress`, and `off` is `--no-compress`",
+    "MINIO_COMPRESSION_ALLOW_ENCRYPTION MINIO_COMPRESS_ALLOW_ENCRYPTION": "must be `on` for those to compress an encrypted store",
     MINIO_DOMAIN: "as `--domain`",
     KUBERNETES_SERVICE_HOST: "set by Kubernetes. The host `minio.DOMAIN` is then the Service, not a bucket",
     MINIO_API_ROOT_ACCESS: "`off` is refused, because the root key always has all rights",

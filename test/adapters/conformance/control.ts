@@ -31,6 +31,7 @@ const POLICY = {
   keepForMs: 0,
   autoPurge: true,
   keepFreePercent: 20,
+  compress: true,
   sinceMs: 1_700_000_000_000,
   source: 1,
   supernodes: 5,

@@ -22,6 +22,7 @@ export const MAP: ClusterMap = {
     keepForMs: 0,
     autoPurge: true,
     keepFreePercent: 20,
+    compress: true,
   },
   nodes: [
     {

@@ -478,6 +478,7 @@ const fileArbitrary = fc
       tombstone,
       sizeBytes,
       storedBytes: 2 * sizeBytes,
+      ...(sizeBytes % 3 === 1 && { savedBytes: 1, allSavedBytes: sizeBytes }),
       writtenAtMs: sizeBytes,
       ...(tombstone && sizeBytes % 2 === 1 && { moved: true }),
     }),
@@ -495,7 +496,11 @@ function compare(store: CatalogueStore, model: CatalogueStore): void {
   for (const path of PATHS) expect(store.entry(path)).toEqual(model.entry(path));
   for (const disk of ["d", "e"]) expect(store.cursor(disk)).toBe(model.cursor(disk));
   const nonEmpty = (totals: ReturnType<CatalogueStore["totals"]>) =>
-    [...totals].filter(([, { files }]) => files > 0).sort(([a], [b]) => a - b);
+    [...totals]
+      .flatMap(([partition, { files, sizeBytes, storedBytes }]) =>
+        files > 0 ? [[partition, files, sizeBytes, storedBytes]] : [],
+      )
+      .sort(([a], [b]) => a - b);
   expect(nonEmpty(store.totals())).toEqual(nonEmpty(model.totals()));
   for (const prefix of PREFIXES) {
     expect([store.usage(prefix), store.trashUsage(prefix)]).toEqual([model.usage(prefix), model.trashUsage(prefix)]);

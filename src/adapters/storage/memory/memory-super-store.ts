@@ -3,6 +3,7 @@
 import { sha256 } from "../../../core/base/checksum.ts";
 import type { Path } from "../../../core/base/ids.ts";
 import { isAtOrBelow, isInternalName, isMarker, markerOf, unmarked } from "../../../core/base/register-name.ts";
+import { addSavings, type Savings } from "../../../core/base/savings.ts";
 import { compareUtf8 } from "../../../core/base/utf8-order.ts";
 import { NO_VOTE } from "../../../core/cluster/map/votes.ts";
 import { EVENTS_KEPT_MAX } from "../../../core/limits.ts";
@@ -280,6 +281,7 @@ function sum(all: readonly CatalogueFile[]): CatalogueTotals {
     files: files.length,
     sizeBytes: files.reduce((total, { sizeBytes }) => total + sizeBytes, 0),
     storedBytes: files.reduce((total, { storedBytes }) => total + storedBytes, 0),
+    ...files.reduce<Savings>((total, file) => addSavings(total, file), {}),
   };
 }
 

@@ -12,7 +12,7 @@ import type { CatalogueTotals } from "../../../core/supernode-ports.ts";
 import { type Database, damaged } from "../sqlite/sqlite.ts";
 import { isCount } from "../stored-values.ts";
 import { type Count, type CountedFile, Counts, directoryOf } from "./catalogue-count.ts";
-import { checkedFileRow, type FileRow, SOLE_OPERATION, summedKind } from "./catalogue-schema.ts";
+import { checkedFileRow, type FileRow, SOLE_OPERATION, savingsIn, summedKind } from "./catalogue-schema.ts";
 import { hasSums } from "./catalogue-sums.ts";
 
 /** One step takes about 10 ms. */
@@ -38,7 +38,7 @@ function statements(database: Database) {
       `SELECT path, (SELECT path FROM directories WHERE id = d.parent),
          path = (SELECT path FROM directories WHERE id = d.id) AND listed = (files + markers > 0) AND trashed = (deleted > 0)
            AND ${isIndexed("listed")} AND ${isIndexed("trashed")},
-         files, markers, deleted, size, stored, old
+         files, markers, deleted, size, stored, old, saved, all_saved
        FROM directories AS d WHERE path >= ? ORDER BY path LIMIT ${STEP_ROWS + 1}`,
     ),
   };
@@ -49,8 +49,10 @@ function weight(name: string | number, counts: readonly number[]): bigint {
   return BigInt(Bun.hash.crc32(String(name)) | 1) * sum;
 }
 
-const directoryWeight = (path: string, { files, markers, deleted, sizeBytes, storedBytes, oldVersions }: Count): bigint =>
-  weight(path, [files, markers, deleted, sizeBytes, storedBytes, oldVersions]);
+const directoryWeight = (
+  path: string,
+  { files, markers, deleted, sizeBytes, storedBytes, oldVersions, savedBytes, allSavedBytes }: Count,
+): bigint => weight(path, [files, markers, deleted, sizeBytes, storedBytes, oldVersions, savedBytes, allSavedBytes]);
 const partitionWeight = (partition: number, { files, sizeBytes, storedBytes }: CatalogueTotals): bigint =>
   weight(partition, [files, sizeBytes, storedBytes]);
 const compareKeys = (a: Key, b: Key): number => a[0] - b[0] || compareUtf8(a[1], b[1]);
@@ -100,7 +102,7 @@ export class CatalogueCheck {
       if (!hasIndexEntry || compareKeys([deleted, path], last) <= 0 || (hasSums(kind) && kind !== summed))
         throw damaged(this.#path, `the row of ${path}`);
       if (kind !== summed) missing.push([summed, deleted, path]);
-      counts.add({ path, tombstone: deleted === 1, partition, sizeBytes, storedBytes, oldVersions }, 1);
+      counts.add({ path, tombstone: deleted === 1, partition, sizeBytes, storedBytes, oldVersions, ...savingsIn(row) }, 1);
       last = [deleted, path];
     }
     this.#credit(counts);

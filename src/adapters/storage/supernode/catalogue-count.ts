@@ -1,6 +1,7 @@
 /** Sums up how a transaction changes the catalogue's counters, so that each counter is written only once. */
 import type { Path } from "../../../core/base/ids.ts";
 import { isInternalName, isMarker } from "../../../core/base/register-name.ts";
+import { addSavings, type Savings } from "../../../core/base/savings.ts";
 import type { CatalogueFile, CatalogueTotals } from "../../../core/supernode-ports.ts";
 
 /**
@@ -9,7 +10,10 @@ import type { CatalogueFile, CatalogueTotals } from "../../../core/supernode-por
  */
 export type DirectoryPath = string;
 
-export type CountedFile = Pick<CatalogueFile, "path" | "tombstone" | "partition" | "sizeBytes" | "storedBytes" | "oldVersions">;
+export type CountedFile = Pick<
+  CatalogueFile,
+  "path" | "tombstone" | "partition" | "sizeBytes" | "storedBytes" | "oldVersions" | keyof Savings
+>;
 
 export interface Count {
   files: number;
@@ -19,9 +23,20 @@ export interface Count {
   sizeBytes: number;
   storedBytes: number;
   oldVersions: number;
+  savedBytes: number;
+  allSavedBytes: number;
 }
 
-const noCount = (): Count => ({ files: 0, markers: 0, deleted: 0, sizeBytes: 0, storedBytes: 0, oldVersions: 0 });
+const noCount = (): Count => ({
+  files: 0,
+  markers: 0,
+  deleted: 0,
+  sizeBytes: 0,
+  storedBytes: 0,
+  oldVersions: 0,
+  savedBytes: 0,
+  allSavedBytes: 0,
+});
 
 export function directoryOf(path: Path): DirectoryPath {
   return path.slice(0, path.lastIndexOf("/"));
@@ -45,6 +60,8 @@ function addFile(count: Count, file: CountedFile, sign: 1 | -1): void {
   count.sizeBytes += sign * file.sizeBytes;
   count.storedBytes += sign * file.storedBytes;
   count.oldVersions += sign * file.oldVersions;
+  count.savedBytes += sign * (file.savedBytes ?? 0);
+  count.allSavedBytes += sign * (file.allSavedBytes ?? 0);
 }
 
 export function sumOf(base: CatalogueTotals | undefined, change: CatalogueTotals): CatalogueTotals {
@@ -52,6 +69,7 @@ export function sumOf(base: CatalogueTotals | undefined, change: CatalogueTotals
     files: (base?.files ?? 0) + change.files,
     sizeBytes: (base?.sizeBytes ?? 0) + change.sizeBytes,
     storedBytes: (base?.storedBytes ?? 0) + change.storedBytes,
+    ...addSavings(base, change),
   };
 }
 

@@ -1,5 +1,5 @@
 /**
- * The format of a SuperNode's catalogue.db (format 8). The catalogue can be rebuilt from the DataNodes' change
+ * The format of a SuperNode's catalogue.db (format 9). The catalogue can be rebuilt from the DataNodes' change
  * logs, so it may be deleted while the SuperNode is down.
  *
  *   files             one row per file and directory marker (base/register-name.ts), in byte order of path; deleted ones
@@ -11,6 +11,7 @@
  *     partition, version, size, stored, modified, written, author, checksum, kind, old, etag
  *                     as CatalogueFile in supernode-ports.ts
  *     sequence, steps   its place in the catalogue's own log, and how it got there (catalogue-log.ts); 0 and "": none
+ *     saved, all_saved  what compression saves of `size` and of `stored`. The table `directories` has their sums, too
  *   files_by_sequence         (sequence)
  *   directories       every directory that has a file somewhere below
  *     id INTEGER PRIMARY KEY, parent (id; 0 for the root), path UNIQUE ("" is the root; `/a/` is in `/a`)
@@ -33,6 +34,8 @@
  * The counters of directories and partitions change in the same transaction as the files. So `du` and `status` are look-ups, and
  * a listing finds subdirectories without scanning them.
  */
+
+import { type Savings, savingsOf } from "../../../core/base/savings.ts";
 import { type Database, damaged } from "../sqlite/sqlite.ts";
 import { isCount } from "../stored-values.ts";
 import { kindWithSums, matchesListedSum } from "./catalogue-sums.ts";
@@ -122,6 +125,12 @@ export const CATALOGUE_MIGRATIONS = [
   UPDATE log SET erased = 0;
   ALTER TABLE log DROP COLUMN erased;
   `,
+  `
+  ALTER TABLE files ADD COLUMN saved INTEGER NOT NULL DEFAULT 0;
+  ALTER TABLE files ADD COLUMN all_saved INTEGER NOT NULL DEFAULT 0;
+  ALTER TABLE directories ADD COLUMN saved INTEGER NOT NULL DEFAULT 0;
+  ALTER TABLE directories ADD COLUMN all_saved INTEGER NOT NULL DEFAULT 0;
+  `,
 ];
 
 /** A row of `files` with all columns. */
@@ -145,7 +154,13 @@ export type FileRow = readonly [
   etag: string,
   sequence: number,
   steps: string,
+  saved: number,
+  allSaved: number,
 ];
+
+export function savingsIn(row: FileRow): Savings {
+  return savingsOf(row[19], row[20]);
+}
 
 /** The columns of a row that listings show. Reading all columns would take 50 % longer. */
 export type ListedRow = readonly [
@@ -176,17 +191,41 @@ function listedIn(row: FileRow): ListedRow {
 
 /** The column `kind` with the row's checksums. A row with text that UTF-8 cannot store exactly gets none. */
 export function summedKind(row: FileRow, soleOperation: string | null): number {
-  const [, , directory, configuration, counter, node, partition, , , stored, , , , , kind, old, , sequence, steps] = row;
+  const [
+    ,
+    ,
+    directory,
+    configuration,
+    counter,
+    node,
+    partition,
+    ,
+    ,
+    stored,
+    ,
+    ,
+    ,
+    ,
+    kind,
+    old,
+    ,
+    sequence,
+    steps,
+    saved,
+    allSaved,
+  ] = row;
   if (row.some((value) => typeof value === "string" && !value.isWellFormed())) return kind;
   const rest = [directory, configuration, counter, node, partition, stored, old, sequence, steps, soleOperation];
-  return kindWithSums(listedIn(row), rest);
+  // Rows without savings keep the checksums that they had in format 8.
+  return kindWithSums(listedIn(row), saved === 0 && allSaved === 0 ? rest : [...rest, saved, allSaved]);
 }
 
 /** Like `checkedListedRow`, for all columns. @throws QdfsError DATA_DIR_UNUSABLE */
 export function checkedFileRow(row: FileRow): FileRow {
-  const [, path, , , , , partition, , , stored, , , , , , old, , sequence, steps] = row;
+  const [, path, , , , , partition, , , stored, , , , , , old, , sequence, steps, saved, allSaved] = row;
   checkedListedRow(listedIn(row));
-  if (![partition, stored, old, sequence].every(isCount) || !isText(steps)) throw damaged("catalogue.db", `the row of ${path}`);
+  if (![partition, stored, old, sequence, saved, allSaved].every(isCount) || !isText(steps))
+    throw damaged("catalogue.db", `the row of ${path}`);
   return row;
 }
 
@@ -242,7 +281,7 @@ export function catalogueStatements(database: Database) {
   const prepare = <Row extends readonly unknown[]>(sql: string) => database.prepare<Row>(sql.replaceAll("?", "+?"));
   return {
     entry: prepare<FileRow>("SELECT * FROM files WHERE deleted IN (0, 1) AND path = ?"),
-    replace: prepare<[]>("INSERT OR REPLACE INTO files VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"),
+    replace: prepare<[]>("INSERT OR REPLACE INTO files VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"),
     changes: prepare<FileRow>("SELECT * FROM files INDEXED BY files_by_sequence WHERE sequence > ? ORDER BY sequence LIMIT ?"),
     neighbours: prepare<ListedRow>(
       `SELECT * FROM (SELECT ${LISTED} FROM files WHERE (deleted, path) <= (?, ?) ORDER BY deleted DESC, path DESC LIMIT 1) UNION ALL
@@ -312,24 +351,24 @@ export function catalogueStatements(database: Database) {
       ON files.deleted = asked.deleted AND files.path = found.path
       WHERE instr(substr(found.path, skip + 1), '/') = 0 AND old >= ? AND kind & ? = 0 AND ${WANTED} LIMIT ?
     `),
-    directory: prepare<[id: number, files: number, size: number, stored: number, old: number]>(
-      "SELECT id, files, size, stored, old FROM directories WHERE path = ?",
+    directory: prepare<[id: number, files: number, size: number, stored: number, old: number, saved: number, allSaved: number]>(
+      "SELECT id, files, size, stored, old, saved, all_saved FROM directories WHERE path = ?",
     ),
     listed: prepare<[string]>(subdirectories("listed")),
     trashed: prepare<[string]>(subdirectories("trashed")),
-    addDirectory: prepare<[id: number]>("INSERT INTO directories VALUES (NULL, ?, ?, 0, 0, 0, 0, 0, 0, 0, 0) RETURNING id"),
+    addDirectory: prepare<[id: number]>("INSERT INTO directories VALUES (NULL, ?, ?, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0) RETURNING id"),
     countDirectory: prepare<[id: number, present: number, deleted: number, listed: number, trashed: number]>(
       `UPDATE directories SET files = files + ?, markers = markers + ?, deleted = deleted + ?, size = size + ?, stored = stored + ?,
-       old = old + ? WHERE path = ? RETURNING id, files + markers, deleted, listed, trashed`,
+       old = old + ?, saved = saved + ?, all_saved = all_saved + ? WHERE path = ? RETURNING id, files + markers, deleted, listed, trashed`,
     ),
     flagDirectory: prepare<[]>("UPDATE directories SET listed = ?, trashed = ? WHERE id = ?"),
     dropDirectory: prepare<[]>("DELETE FROM directories WHERE id = ?"),
     changedAt: prepare<[changed: number]>("SELECT changed FROM directory_times WHERE marker = ?"),
     putChangedAt: prepare<[]>("INSERT OR REPLACE INTO directory_times VALUES (?, ?)"),
     dropChangedAt: prepare<[]>("DELETE FROM directory_times WHERE marker = ?"),
-    trashBelow: prepare<[files: number, size: number, stored: number]>(
-      `SELECT count(*), coalesce(sum(size), 0), coalesce(sum(stored), 0) FROM files
-       WHERE deleted = 1 AND path > ? AND path < ? AND written < ? AND kind & ${MOVED_BIT} >= ?`,
+    trashBelow: prepare<[files: number, size: number, stored: number, saved: number, allSaved: number]>(
+      `SELECT count(*), coalesce(sum(size), 0), coalesce(sum(stored), 0), coalesce(sum(saved), 0), coalesce(sum(all_saved), 0)
+       FROM files WHERE deleted = 1 AND path > ? AND path < ? AND written < ? AND kind & ${MOVED_BIT} >= ?`,
     ),
     totals: prepare<[partition: number, files: number, size: number, stored: number]>("SELECT * FROM totals"),
     putTotals: prepare<[]>("INSERT OR REPLACE INTO totals VALUES (?, ?, ?, ?)"),

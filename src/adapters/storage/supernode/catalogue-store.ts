@@ -6,6 +6,7 @@ import type { Path } from "../../../core/base/ids.ts";
 import { BoundedCache } from "../../../core/base/memory/bounded-cache.ts";
 import { PageCache } from "../../../core/base/memory/page-cache.ts";
 import { isInternalName, isMarker, markerOf } from "../../../core/base/register-name.ts";
+import { savingsOf } from "../../../core/base/savings.ts";
 import { MIB } from "../../../core/limits.ts";
 import { compareBallots } from "../../../core/register/ballot.ts";
 import type {
@@ -57,6 +58,7 @@ import {
   type FileRow,
   type ListedRow,
   MOVED_BIT,
+  savingsIn,
   summedKind,
 } from "./catalogue-schema.ts";
 import { DeletedTotals, isSelected, type Selection } from "./deleted-totals.ts";
@@ -260,12 +262,12 @@ export class SqliteCatalogueStore implements CatalogueStore {
 
   usage(prefix: Path): CatalogueUsage {
     return this.#database.reading(() => {
-      const [, files, size, stored, old] = this.#sql.directory.row(directoryOf(markerOf(prefix))) ?? [0, 0, 0, 0, 0];
-      const below = { files, sizeBytes: size, storedBytes: stored, oldVersions: old };
+      const row = this.#sql.directory.row(directoryOf(markerOf(prefix)));
+      const [, files = 0, size = 0, stored = 0, old = 0, saved = 0, allSaved = 0] = row ?? [];
+      const below = { files, sizeBytes: size, storedBytes: stored, oldVersions: old, ...savingsOf(saved, allSaved) };
       const self = this.#fileAt(prefix);
       if (self === undefined || self.tombstone) return below;
-      const { sizeBytes, storedBytes, oldVersions } = self;
-      return { ...sumOf(below, { files: 1, sizeBytes, storedBytes }), oldVersions: old + oldVersions };
+      return { ...sumOf(below, { ...self, files: 1 }), oldVersions: old + self.oldVersions };
     });
   }
 
@@ -283,8 +285,9 @@ export class SqliteCatalogueStore implements CatalogueStore {
       const below = this.#deleted.of(base, selection, () => {
         const [beforeMs, bits] = selection === "moved" ? [Number.MAX_SAFE_INTEGER, MOVED_BIT] : [selection, 0];
         // "0" is the character after "/".
-        const [files, sizeBytes, storedBytes] = this.#sql.trashBelow.row(`${base}/`, `${base}0`, beforeMs, bits) ?? [0, 0, 0];
-        return { files, sizeBytes, storedBytes };
+        const row = this.#sql.trashBelow.row(`${base}/`, `${base}0`, beforeMs, bits);
+        const [files = 0, sizeBytes = 0, storedBytes = 0, saved = 0, allSaved = 0] = row ?? [];
+        return { files, sizeBytes, storedBytes, ...savingsOf(saved, allSaved) };
       });
       const self = this.#fileAt(prefix);
       return self?.tombstone && isSelected(self, selection) ? sumOf(below, { ...self, files: 1 }) : below;
@@ -431,6 +434,8 @@ export class SqliteCatalogueStore implements CatalogueStore {
       file.etag,
       sequenceOf(steps),
       steps === undefined ? "" : stepsText(steps),
+      file.savedBytes ?? 0,
+      file.allSavedBytes ?? 0,
     ];
     row[14] = summedKind(row, (steps && file.soleOperation) ?? null);
     this.#sql.replace.run(...row);
@@ -462,8 +467,9 @@ export class SqliteCatalogueStore implements CatalogueStore {
   }
 
   #countDirectory(path: DirectoryPath, count: Count, changes: DirectoryChanges): void {
-    const { files, markers, deleted, sizeBytes, storedBytes, oldVersions } = count;
-    const counted = this.#sql.countDirectory.row(files, markers, deleted, sizeBytes, storedBytes, oldVersions, path);
+    const { files, markers, deleted, sizeBytes, storedBytes, oldVersions, savedBytes, allSavedBytes } = count;
+    const changed = [files, markers, deleted, sizeBytes, storedBytes, oldVersions, savedBytes, allSavedBytes];
+    const counted = this.#sql.countDirectory.row(...changed, path);
     if (counted === undefined) throw damaged(this.#database.path, `the directory ${path}/ has no row`);
     const [id, presentNow, deletedNow, listed, trashed] = counted;
     const flags = [presentNow > 0 ? 1 : 0, deletedNow > 0 ? 1 : 0] as const;
@@ -543,6 +549,7 @@ function fileOf(row: FileRow): CatalogueFile {
     tombstone: deleted === 1,
     sizeBytes: size,
     storedBytes: stored,
+    ...savingsIn(row),
     oldVersions,
     modifiedAtMs: modified,
     writtenAtMs: written,

@@ -3,6 +3,7 @@
  * have millions of delete markers. So each total is computed by one scan, and then updated with every change.
  */
 import { BoundedCache } from "../../../core/base/memory/bounded-cache.ts";
+import { addSavings } from "../../../core/base/savings.ts";
 import type { CatalogueFile, CatalogueTotals } from "../../../core/supernode-ports.ts";
 import { ancestorsOf, type DirectoryPath, sumOf } from "./catalogue-count.ts";
 
@@ -33,7 +34,12 @@ export class DeletedTotals {
   add(file: CatalogueFile, sign: 1 | -1): void {
     const { path, tombstone, sizeBytes, storedBytes } = file;
     if (!tombstone) return;
-    const change = { files: sign, sizeBytes: sign * sizeBytes, storedBytes: sign * storedBytes };
+    const change = {
+      files: sign,
+      sizeBytes: sign * sizeBytes,
+      storedBytes: sign * storedBytes,
+      ...addSavings(undefined, file, sign),
+    };
     for (const directory of ancestorsOf(path)) {
       const known = this.#known.get(directory);
       // The marker of a directory is not below it.

@@ -5,10 +5,12 @@ import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { nodeName } from "../../../core/base/ids.ts";
 import { formatDuration } from "../../../core/base/units.ts";
 import { codeCommand } from "../../../core/cluster/capacity/code-advice.ts";
+import { formatCompression } from "../../../core/cluster/capacity/compression.ts";
 import { AUTO_COMMAND, formatGain, formatNoSpare } from "../../../core/cluster/capacity/protection-advice.ts";
 import { formatCode } from "../../../core/cluster/capacity/storage.ts";
 import { fittingCode, schemeOf } from "../../../core/cluster/capacity/storage-plan.ts";
 import { formatLagging, laggingNodes } from "../../../core/cluster/health/lagging.ts";
+import { canEncrypt } from "../../../core/cluster/levels/encryption.ts";
 import { parseNodesSelector } from "../../../core/cluster/membership/node-names.ts";
 import { formatQuorum } from "../../../core/cluster/quorum/quorum-spec.ts";
 import { statusTolerance } from "../../../core/register/tolerance.ts";
@@ -52,6 +54,7 @@ class StorageShowCommand extends ClientCommand {
     details: `
       Shows whether large files are stored as copies or erasure-coded, which failures that survives, and any conversion in progress.
       It also shows the usable space, and how many disks may fail. DataNodes that share a file system count as one disk.
+      If files are compressed, it shows what that saves.
     `,
     examples: [
       ["Show how files are stored", "$0 storage"],
@@ -89,6 +92,7 @@ class StorageShowCommand extends ClientCommand {
       ...(scheme.k === 0 ? [] : formatDropTime(scheme)),
       ...(scheme.directShards ? [DIRECT_SHARDS] : []),
       ...formatStorageStatus(status),
+      ...[formatCompression(status) ?? []].flat(),
       ...(lagging.length === 0 ? [] : [formatLagging(status)]),
       ...formatWaitingCopies(scheme, status.storage),
       ...formatLayout(layout, { code: map.storage, offersDirectShards, tolerance }),
@@ -105,6 +109,7 @@ class StorageShowCommand extends ClientCommand {
       layout: layout ?? null,
       tolerance,
       fits: fitting ? formatCode(fitting) : null,
+      compression: { on: status.policy.compress ?? false, sizeBytes: status.bytes, savedBytes: status.savedBytes ?? 0 },
     };
     output.row({ ...schemeRow(scheme), ...fields }, words.join("\n"));
   }
@@ -220,10 +225,45 @@ class StorageSetCommand extends ClientCommand {
   }
 }
 
+class StorageCompressCommand extends ClientCommand {
+  static override paths = [["storage", "compress"]];
+  static override usage = Command.Usage({
+    details: `
+      Turns the compression of new files on or off, while the cluster is running. Existing files stay as they are, and all stay
+      readable. Text takes a fraction of its size, but its downloads cost more CPU time. Small files, and content that does not
+      shrink, are stored as they are. See docs/operations/space.md#compression.
+
+      The setting stays after a restart, unless the server's --compress or MinIO's variable has changed.
+    `,
+    examples: [
+      ["Compress new files", "$0 storage compress on"],
+      ["Store new files as they are", "$0 storage compress off"],
+    ],
+  });
+
+  readonly state = Option.String({ name: "STATE" });
+
+  protected override readonly mutates = true;
+  protected override readonly changesCluster = true;
+
+  override async run(output: Output): Promise<Exit> {
+    const { state } = this;
+    if (state !== "on" && state !== "off") throw new QdfsError("BAD_USAGE", `write on or off, not ${JSON.stringify(state)}`);
+    const on = state === "on";
+    await this.withClient(async (client) => {
+      const { wasOn } = await client.setCompression({ compress: on });
+      if (on && canEncrypt(client.map))
+        output.notice("this store is encrypted, and compressed sizes can reveal something of the content");
+      output.row({ on, wasOn }, `compression ${on === wasOn ? "stays" : "is now"} ${state}; existing files stay as they are`);
+    });
+    return Exit.DONE;
+  }
+}
+
 export const STORAGE_COMMANDS: CommandGroup = {
   details: `
     Large files are stored as full copies, or with erasure coding, which needs less space. You can change between the two while
-    the cluster is running. See docs/operations/scaling.md#erasure-coding.
+    the cluster is running. See docs/operations/scaling.md#erasure-coding. With either, they can also be compressed.
   `,
   examples: [
     ["Show how files are stored", "$0 storage"],
@@ -232,6 +272,12 @@ export const STORAGE_COMMANDS: CommandGroup = {
   subcommands: [
     { name: "storage show", summary: "show how large files are stored", command: StorageShowCommand },
     { name: "storage set", summary: "change to copies or to an erasure code", command: StorageSetCommand, args: "<CODE>" },
+    {
+      name: "storage compress",
+      summary: "turn the compression of new files on or off",
+      command: StorageCompressCommand,
+      args: "<STATE>",
+    },
   ],
   byDefault: "storage show",
 };

@@ -8,6 +8,7 @@ import { isMinioVolume } from "../../../host/minio/migration-record.ts";
 import { noteAddress } from "../../../host/supervisor/address-note.ts";
 import { clusterOptions } from "../../flags/cluster-flags.ts";
 import { compatOption } from "../../flags/compat-flag.ts";
+import { compressOfServer } from "../../flags/compress-flag.ts";
 import { ALL_ADDRESSES, DEFAULTS } from "../../flags/defaults.ts";
 import { compatibilityFlag, PORT_MAX } from "../../flags/options.ts";
 import {
@@ -216,6 +217,7 @@ export class MinioServerCommand extends UpCommand {
     const flags = {
       ...front,
       ...encryption.flags,
+      compress: compressOfServer(this.compress, encryption.flags, output),
       ...(takeover?.volume.isDone === false && retentionFlagsOfMove(this, (text) => output.notice(text))),
       data: takeover?.volume.clusterDir ?? data,
       takeover,

@@ -11,6 +11,7 @@ import { auditOptions } from "../../flags/audit-flags.ts";
 import { bucketOption } from "../../flags/bucket-flag.ts";
 import { childOptions } from "../../flags/child-flags.ts";
 import { clusterOptions } from "../../flags/cluster-flags.ts";
+import { compressOption } from "../../flags/compress-flag.ts";
 import { BACKUP_AT_DEFAULT, DEFAULTS } from "../../flags/defaults.ts";
 import { encryptionOptions } from "../../flags/encryption-flags.ts";
 import { rebalanceRateOption } from "../../flags/rebalance-rate-flag.ts";
@@ -28,8 +29,12 @@ import { FIRST_PORT_MAX, type UpFlags, upOptionsOf } from "../../serve/up-option
 import { DataNodeCommand } from "./datanode.ts";
 import { SuperNodeCommand } from "./supernode.ts";
 
-export const childArguments: ChildArguments = (role, flags) =>
-  flagsFor(role === "datanode" ? DataNodeCommand : SuperNodeCommand, flags);
+export const childArguments: ChildArguments = (role, flags) => {
+  if (role === "datanode") return flagsFor(DataNodeCommand, flags);
+  // Other switches that are false need no flag.
+  const compressOff = "compress" in flags && flags.compress === false ? ["--no-compress"] : [];
+  return [...flagsFor(SuperNodeCommand, flags), ...compressOff];
+};
 
 export class UpCommand extends GatewayCommand {
   static override paths = [["up"]];
@@ -154,6 +159,7 @@ export class UpCommand extends GatewayCommand {
       "PERCENT stop the mirror if the source loses more than this share of its objects, like `qdfs mirror --max-delete`",
   });
 
+  readonly compress = compressOption();
   readonly tombstoneGrace = retentionOptions.tombstoneGrace();
   readonly orphanAge = retentionOptions.orphanAge();
   readonly keepVersions = retentionOptions.keepVersions();

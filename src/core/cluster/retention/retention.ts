@@ -6,6 +6,7 @@
 import { formatDuration } from "../../base/units.ts";
 import { ORPHAN_AGE_DEFAULT_MS, TOMBSTONE_GRACE_DEFAULT_MS } from "../../limits.ts";
 import type { Policy } from "../../wire/generated/messages.ts";
+import { withCompressFlag } from "../capacity/compression.ts";
 
 /** With automatic purging, a running put says this often that it still needs its chunks (P60). */
 export const PUT_KEEP_ALIVE_MS = 10_000;
@@ -24,12 +25,15 @@ export interface Retention {
   readonly autoPurge?: boolean | undefined;
   /** With `autoPurge`, writes push old data out while less than this percentage of a file system is free. */
   readonly keepFreePercent?: number | undefined;
+  /** `--compress` reaches the policy in the same way as the flags for retention. */
+  readonly compress?: boolean | undefined;
   /** A shorter trash applies even if it purges files at once. */
   readonly yes?: true | undefined;
 }
 
 /** Returns the policy with the requested retention, or the same object if nothing changes. */
-export function withRetention(policy: Policy, asked: Retention): Policy {
+export function withRetention(before: Policy, asked: Retention): Policy {
+  const policy = withCompressFlag(before, asked.compress);
   const keepVersions = asked.keepVersions ?? policy.keepVersions;
   const graceMs = asked.tombstoneGraceMs ?? tombstoneGraceMs(policy);
   const ageMs = asked.orphanAgeMs ?? orphanAgeMs(policy);

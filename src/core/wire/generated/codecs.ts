@@ -216,13 +216,14 @@ function writeOutcome(w: DirectWriter, m: Message): void {
   if (m.version != null) w.uint32(24).uint64(m.version);
 }
 function readOlder(r: StrictReader, outer: number): Message {
-  const m: Message = { last: 0, archived: [], storedBytes: 0 };
+  const m: Message = { last: 0, archived: [], storedBytes: 0, savedBytes: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 8: m.last = r.uint64(); break;
       case 18: case 16: r.uint64s(tag, m.archived); break;
       case 24: m.storedBytes = r.uint64(); break;
+      case 32: m.savedBytes = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -233,6 +234,7 @@ function writeOlder(w: DirectWriter, m: Message): void {
   if (m.last != null) w.uint32(8).uint64(m.last);
   if (m.archived?.length > 0) { w.uint32(18).fork(); for (const value of m.archived) w.uint64(value); w.ldelim(); }
   if (m.storedBytes != null) w.uint32(24).uint64(m.storedBytes);
+  if (m.savedBytes != null) w.uint32(32).uint64(m.savedBytes);
 }
 function readHead(r: StrictReader, outer: number): Message {
   const m: Message = { current: null, history: [], window: [], forgotten: 0, older: null, combined: 0, leases: [], leftOut: "" };
@@ -2665,6 +2667,7 @@ function writeGone(w: DirectWriter, m: Message): void {
 }
 function readPolicy(r: StrictReader, outer: number): Message {
   const m: Message = { n: 0, w: 0, r: 0, name: "", chunkSizeBytes: 0, inlineLimitBytes: 0, keepVersions: 0, tombstoneGraceMs: 0, orphanAgeMs: 0, keepForMs: 0, autoPurge: false, keepFreePercent: 0, sinceMs: 0, source: 0, supernodes: 0, compress: false };
+  let flag = 0;
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2684,10 +2687,12 @@ function readPolicy(r: StrictReader, outer: number): Message {
       case 336: m.source = r.enum("QuorumSource", [0,1,2]); break;
       case 344: m.supernodes = r.uint32(); break;
       case 352: m.compress = r.bool(); break;
+      case 360: if (m.compressFlag === undefined) flag += 1; m.compressFlag = r.bool(); break;
       default: r.skip(tag);
     }
   }
   r.len = outer;
+  if (flag > 1) throw new RangeError("more than one 'flag'");
   return m;
 }
 function writePolicy(w: DirectWriter, m: Message): void {
@@ -2707,6 +2712,7 @@ function writePolicy(w: DirectWriter, m: Message): void {
   if (m.source != null) w.uint32(336).int32(m.source);
   if (m.supernodes != null) w.uint32(344).uint32(m.supernodes);
   if (m.compress != null) w.uint32(352).bool(m.compress);
+  if (m.compressFlag != null) w.uint32(360).bool(m.compressFlag);
 }
 function readReplicaSet(r: StrictReader, outer: number): Message {
   const m: Message = { nodes: [], w: 0, r: 0, since: [] };
@@ -2890,6 +2896,38 @@ function writeSetStorageRequest(w: DirectWriter, m: Message): void {
   if (m.ticket != null) w.uint32(50).string(m.ticket);
   if (m.directShards != null) w.uint32(56).bool(m.directShards);
   if (m.automaticDropTime != null) w.uint32(64).bool(m.automaticDropTime);
+}
+function readSetCompressionRequest(r: StrictReader, outer: number): Message {
+  const m: Message = { compress: false, ticket: "" };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.compress = r.bool(); break;
+      case 18: m.ticket = r.string(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeSetCompressionRequest(w: DirectWriter, m: Message): void {
+  if (m.compress != null) w.uint32(8).bool(m.compress);
+  if (m.ticket != null) w.uint32(18).string(m.ticket);
+}
+function readSetCompressionReply(r: StrictReader, outer: number): Message {
+  const m: Message = { wasOn: false };
+  while (r.pos < r.len) {
+    const tag = r.exact32();
+    switch (tag) {
+      case 8: m.wasOn = r.bool(); break;
+      default: r.skip(tag);
+    }
+  }
+  r.len = outer;
+  return m;
+}
+function writeSetCompressionReply(w: DirectWriter, m: Message): void {
+  if (m.wasOn != null) w.uint32(8).bool(m.wasOn);
 }
 function readSetStorageReply(r: StrictReader, outer: number): Message {
   const m: Message = { before: null, after: null, risk: "", sizeBytes: 0, chunkBytes: 0, diskBytes: 0 };
@@ -4696,7 +4734,7 @@ function writeUsageRequest(w: DirectWriter, m: Message): void {
   if (m.past != null) w.uint32(328).bool(m.past);
 }
 function readUsageReply(r: StrictReader, outer: number): Message {
-  const m: Message = { files: 0, sizeBytes: 0, storedBytes: 0, incomplete: "", reclaimable: [], earlierTrashBytes: 0, oldNames: null, wholeSinceMs: 0 };
+  const m: Message = { files: 0, sizeBytes: 0, storedBytes: 0, incomplete: "", savedBytes: 0, reclaimable: [], earlierTrashBytes: 0, oldNames: null, wholeSinceMs: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -4704,6 +4742,7 @@ function readUsageReply(r: StrictReader, outer: number): Message {
       case 16: m.sizeBytes = r.uint64(); break;
       case 24: m.storedBytes = r.uint64(); break;
       case 34: m.incomplete = r.string(); break;
+      case 40: m.savedBytes = r.uint64(); break;
       case 242: m.reclaimable.push(readReclaimable(r, r.enter())); break;
       case 248: m.earlierTrashBytes = r.uint64(); break;
       case 258: m.oldNames = m.oldNames == null && !r.merges ? readOldNames(r, r.enter()) : r.merged(tag, m.oldNames, readOldNames); break;
@@ -4719,19 +4758,22 @@ function writeUsageReply(w: DirectWriter, m: Message): void {
   if (m.sizeBytes != null) w.uint32(16).uint64(m.sizeBytes);
   if (m.storedBytes != null) w.uint32(24).uint64(m.storedBytes);
   if (m.incomplete != null) w.uint32(34).string(m.incomplete);
+  if (m.savedBytes != null) w.uint32(40).uint64(m.savedBytes);
   if (m.reclaimable != null) for (const value of m.reclaimable) { w.uint32(242).fork(); writeReclaimable(w, value); w.ldelim(); }
   if (m.earlierTrashBytes != null) w.uint32(248).uint64(m.earlierTrashBytes);
   if (m.oldNames != null) { w.uint32(258).fork(); writeOldNames(w, m.oldNames); w.ldelim(); }
   if (m.wholeSinceMs != null) w.uint32(264).uint64(m.wholeSinceMs);
 }
 function readOldNames(r: StrictReader, outer: number): Message {
-  const m: Message = { files: 0, sizeBytes: 0, storedBytes: 0 };
+  const m: Message = { files: 0, sizeBytes: 0, storedBytes: 0, savedBytes: 0, allSavedBytes: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
       case 8: m.files = r.uint64(); break;
       case 16: m.sizeBytes = r.uint64(); break;
       case 24: m.storedBytes = r.uint64(); break;
+      case 32: m.savedBytes = r.uint64(); break;
+      case 40: m.allSavedBytes = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -4742,9 +4784,11 @@ function writeOldNames(w: DirectWriter, m: Message): void {
   if (m.files != null) w.uint32(8).uint64(m.files);
   if (m.sizeBytes != null) w.uint32(16).uint64(m.sizeBytes);
   if (m.storedBytes != null) w.uint32(24).uint64(m.storedBytes);
+  if (m.savedBytes != null) w.uint32(32).uint64(m.savedBytes);
+  if (m.allSavedBytes != null) w.uint32(40).uint64(m.allSavedBytes);
 }
 function readReclaimable(r: StrictReader, outer: number): Message {
-  const m: Message = { why: "", count: 0, sizeBytes: 0, when: "" };
+  const m: Message = { why: "", count: 0, sizeBytes: 0, when: "", savedBytes: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -4752,6 +4796,7 @@ function readReclaimable(r: StrictReader, outer: number): Message {
       case 16: m.count = r.uint64(); break;
       case 24: m.sizeBytes = r.uint64(); break;
       case 34: m.when = r.string(); break;
+      case 40: m.savedBytes = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -4763,6 +4808,7 @@ function writeReclaimable(w: DirectWriter, m: Message): void {
   if (m.count != null) w.uint32(16).uint64(m.count);
   if (m.sizeBytes != null) w.uint32(24).uint64(m.sizeBytes);
   if (m.when != null) w.uint32(34).string(m.when);
+  if (m.savedBytes != null) w.uint32(40).uint64(m.savedBytes);
 }
 function readBackupRequest(r: StrictReader, outer: number): Message {
   const m: Message = { willConfirm: false, isConfirmation: false };
@@ -4922,7 +4968,7 @@ function writeNodeAlarm(w: DirectWriter, m: Message): void {
   { w.uint32(18).fork(); writeAlarm(w, m.alarm); w.ldelim(); }
 }
 function readStatusReply(r: StrictReader, outer: number): Message {
-  const m: Message = { clusterId: "", mapVersion: 0, policy: null, state: "", files: 0, bytes: 0, nodes: [], alarms: [], waitingFor: "", incomplete: "", rebalance: null, garbage: null, adaptive: null, quorums: [], raised: [], version: "", partitionFiles: [], joint: [], standstillMs: 0, backedUpAtMs: 0, storage: null, insecure: null, supernodes: [], supernodesMayFail: 0 };
+  const m: Message = { clusterId: "", mapVersion: 0, policy: null, state: "", files: 0, bytes: 0, nodes: [], alarms: [], waitingFor: "", incomplete: "", rebalance: null, garbage: null, adaptive: null, quorums: [], raised: [], version: "", partitionFiles: [], joint: [], standstillMs: 0, backedUpAtMs: 0, storage: null, insecure: null, supernodes: [], supernodesMayFail: 0, savedBytes: 0 };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -4950,6 +4996,7 @@ function readStatusReply(r: StrictReader, outer: number): Message {
       case 210: m.insecure = m.insecure == null && !r.merges ? readInsecure(r, r.enter()) : r.merged(tag, m.insecure, readInsecure); break;
       case 218: m.supernodes.push(readSuperNodeStatus(r, r.enter())); break;
       case 224: m.supernodesMayFail = r.uint32(); break;
+      case 232: m.savedBytes = r.uint64(); break;
       default: r.skip(tag);
     }
   }
@@ -4980,6 +5027,7 @@ function writeStatusReply(w: DirectWriter, m: Message): void {
   if (m.insecure != null) { w.uint32(210).fork(); writeInsecure(w, m.insecure); w.ldelim(); }
   if (m.supernodes != null) for (const value of m.supernodes) { w.uint32(218).fork(); writeSuperNodeStatus(w, value); w.ldelim(); }
   if (m.supernodesMayFail != null) w.uint32(224).uint32(m.supernodesMayFail);
+  if (m.savedBytes != null) w.uint32(232).uint64(m.savedBytes);
   if (m.garbage != null) { w.uint32(242).fork(); writeGarbage(w, m.garbage); w.ldelim(); }
   if (m.storage != null) { w.uint32(322).fork(); writeStorageStatus(w, m.storage); w.ldelim(); }
 }
@@ -5727,7 +5775,7 @@ function writeJoinSuperNodeRequest(w: DirectWriter, m: Message): void {
   if (m.retention != null) { w.uint32(26).fork(); writeRetentionFlags(w, m.retention); w.ldelim(); }
 }
 function readRetentionFlags(r: StrictReader, outer: number): Message {
-  const m: Message = { tombstoneGraceMs: [], orphanAgeMs: [], keepVersions: [], keepForMs: [], autoPurge: [], keepFreePercent: [] };
+  const m: Message = { tombstoneGraceMs: [], orphanAgeMs: [], keepVersions: [], keepForMs: [], autoPurge: [], keepFreePercent: [], compress: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -5737,6 +5785,7 @@ function readRetentionFlags(r: StrictReader, outer: number): Message {
       case 34: case 32: r.uint64s(tag, m.keepForMs); break;
       case 42: case 40: r.uint64s(tag, m.autoPurge); break;
       case 50: case 48: r.uint64s(tag, m.keepFreePercent); break;
+      case 58: case 56: r.uint64s(tag, m.compress); break;
       default: r.skip(tag);
     }
   }
@@ -5750,6 +5799,7 @@ function writeRetentionFlags(w: DirectWriter, m: Message): void {
   if (m.keepForMs?.length > 0) { w.uint32(34).fork(); for (const value of m.keepForMs) w.uint64(value); w.ldelim(); }
   if (m.autoPurge?.length > 0) { w.uint32(42).fork(); for (const value of m.autoPurge) w.uint64(value); w.ldelim(); }
   if (m.keepFreePercent?.length > 0) { w.uint32(50).fork(); for (const value of m.keepFreePercent) w.uint64(value); w.ldelim(); }
+  if (m.compress?.length > 0) { w.uint32(58).fork(); for (const value of m.compress) w.uint64(value); w.ldelim(); }
 }
 function readJoinSuperNodeReply(r: StrictReader, outer: number): Message {
   const m: Message = { number: 0, map: null };
@@ -6813,6 +6863,8 @@ export const MESSAGES: { readonly [Name in MessageName]: MessageType<Messages[Na
   NodeDirectory: { read: readNodeDirectory, write: writeNodeDirectory },
   Storage: { read: readStorage, write: writeStorage },
   SetStorageRequest: { read: readSetStorageRequest, write: writeSetStorageRequest },
+  SetCompressionRequest: { read: readSetCompressionRequest, write: writeSetCompressionRequest },
+  SetCompressionReply: { read: readSetCompressionReply, write: writeSetCompressionReply },
   SetStorageReply: { read: readSetStorageReply, write: writeSetStorageReply },
   StorageScheme: { read: readStorageScheme, write: writeStorageScheme },
   StorageReport: { read: readStorageReport, write: writeStorageReport },

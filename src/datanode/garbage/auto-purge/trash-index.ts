@@ -15,6 +15,7 @@ import type { ChunkFiles } from "../../../core/datanode-ports.ts";
 import { CONTROL_CALL_MS, FREE_BYTES_MIN, SCAN_PAGE_MAX } from "../../../core/limits.ts";
 import { isInline } from "../../../core/register/head.ts";
 import { readableHead } from "../../../core/wire/codec.ts";
+import { storedSizeOf } from "../../../core/wire/extents.ts";
 import type { Head, Replaced, ReplacedPage } from "../../../core/wire/generated/messages.ts";
 import { Backlog } from "../../../core/workers/backlog.ts";
 import type { Worker } from "../../../core/workers/worker.ts";
@@ -232,7 +233,7 @@ export class TrashIndex {
       if (version.tombstone || isKept(versioned, version.writtenAtMs)) continue;
       entries[isInline(version) ? "inline" : "chunked"].push((head.history[at - 1] ?? head.current).writtenAtMs);
       if (isInline(version)) entries.inlineBytes += rowBytes(this.#parts.maps.map, version);
-      else if (!isKept(periods, version.writtenAtMs)) entries.chunkedBytes += version.sizeBytes;
+      else if (!isKept(periods, version.writtenAtMs)) entries.chunkedBytes += storedSizeOf(version);
     }
     return entries;
   }

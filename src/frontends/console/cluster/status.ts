@@ -74,7 +74,8 @@ export function statusOf(examined: Observations): Status {
     spare: spareCopies(observations, live),
     partitions: { all: map.partitions.length, short: new Set([...shortOf(map, complete), ...incomplete]).size },
     storage: shownStorage(observations),
-    stored: status === undefined ? null : { files: status.files, sizeBytes: status.bytes },
+    stored:
+      status === undefined ? null : { files: status.files, sizeBytes: status.bytes, savedBytes: status.savedBytes || undefined },
     capacity: capacityOf(observations),
     forecast: shownForecast(observations),
     mirrors: observations.mirrors?.map((mirror) => shownMirror(observations, mirror)) ?? null,

@@ -90,7 +90,8 @@ export interface Status {
     /** What is left to convert or to rebuild. Absent if everything is stored as it should be. */
     readonly work?: string;
   } | null;
-  readonly stored: { readonly files: number; readonly sizeBytes: number } | null;
+  /** `savedBytes`: what compression saves of `sizeBytes`, if anything. */
+  readonly stored: { readonly files: number; readonly sizeBytes: number; readonly savedBytes?: number | undefined } | null;
   readonly capacity: Capacity | null;
   /** A sentence for each DataNode whose disk is full, or will be within 30 days. */
   readonly forecast: readonly string[] | null;

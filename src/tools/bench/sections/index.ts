@@ -1,6 +1,7 @@
 import type { Section } from "../section.ts";
 import { capacity } from "./capacity.ts";
 import { cluster } from "./cluster.ts";
+import { compression } from "./compression.ts";
 import { container } from "./container.ts";
 import { hdd } from "./disks.ts";
 import { events } from "./events.ts";
@@ -22,6 +23,7 @@ export const SECTIONS: ReadonlyMap<string, Section> = new Map<string, Section>(
     parts,
     metadata,
     events,
+    compression,
     expiry,
     clients,
     layouts,

@@ -120,6 +120,7 @@ function Summary({ status }: { readonly status: Status }) {
         <dd>
           {stored === null ? "unknown" : formatSize(stored.sizeBytes)}
           <small>{stored === null ? "no SuperNode answers" : formatFiles(stored.files)}</small>
+          {stored?.savedBytes ? <small>compression saves {formatSize(stored.savedBytes)} of that</small> : null}
         </dd>
       </div>
       <div>
