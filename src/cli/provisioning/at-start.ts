@@ -62,7 +62,8 @@ export async function provisionAtStart(runtime: Runtime, address: string, start:
     const problem = await tolerateFailure(target, { server, declared: entries, buckets: start.buckets }, error);
     const command = shellCommand`qdfs provision ${start.file ?? "FILE"} ${ownStoreFlags(client.map)}`;
     const advice = `Once that is resolved, restart it or run \`${command}\``;
-    output.warning(`the server starts without applying all of its provisioning file: ${problem}. ${advice}`, {
+    const sentence = problem.endsWith(".") ? problem : `${problem}.`;
+    output.warning(`the server starts without applying all of its provisioning file: ${sentence} ${advice}`, {
       provisionFailed: problem,
     });
   } finally {
