@@ -239,6 +239,8 @@ interface AssembledGateway extends Resources {
   readonly sources: EventSources | undefined;
   readonly formats: TargetFormats;
   readonly readNotifier: ReadNotifier;
+  /** Empty until the port is bound, and in all gateways but the first. */
+  readonly notifiers: Notifier[];
   readonly requestLog: RequestLog;
   readonly stopping: AbortController;
 }
@@ -256,10 +258,16 @@ async function assembleGateway(options: S3Options, resources: Resources): Promis
   const sources = targets.length === 0 ? undefined : new EventSources(isFirstOnPort(options) ? undefined : forward);
   const formats = new TargetFormats(client, targets, { region, configuredRegion, keys });
   const readNotifier = new ReadNotifier(targets, runtime, formats);
+  const notifiers: Notifier[] = [];
+  const onNotificationRules = (bucket: string): void => {
+    for (const notifier of notifiers) notifier.readRulesOf(bucket);
+    if (!isFirstOnPort(options)) void siblings?.tell({ kind: "notificationRules", bucket });
+  };
   const common = {
     client,
     runtime,
     region,
+    onNotificationRules,
     sources,
     readNotifier,
     providers: options.providers,
@@ -277,7 +285,7 @@ async function assembleGateway(options: S3Options, resources: Resources): Promis
   const audit = isSecure ? client.auditSender(Number.parseInt(runtime.random.hex(4), 16)) : undefined;
   const requestLog = new RequestLog(runtime, { access, audit });
   const gateway = new Gateway({ requestLog, adminFor, ...common, ...web, keys, configuredRegion, targets: names, siblings });
-  return { ...resources, stopping, gateway, keys, newestKey: newest, sources, formats, readNotifier, requestLog };
+  return { ...resources, stopping, gateway, keys, newestKey: newest, sources, formats, readNotifier, notifiers, requestLog };
 }
 
 /** The HTTP server of a gateway, and the background work that runs while it listens. */
@@ -306,7 +314,6 @@ class S3Listener {
   // The remaining fields are set as soon as the port is bound.
   #port = 0;
   #isDraining = false;
-  #notifiers: readonly Notifier[] = [];
   #loop: EventLoopWatch | undefined;
   #guard: ConnectionGuard | undefined;
   #stopWatchingCertificate: (() => void) | undefined;
@@ -389,7 +396,7 @@ class S3Listener {
 
   async drain(): Promise<void> {
     const { runtime } = this.#options;
-    const { gateway, readNotifier, requestLog } = this.#parts;
+    const { gateway, readNotifier, notifiers, requestLog } = this.#parts;
     this.#isDraining = true;
     this.#responses.drain();
     gateway.drain();
@@ -403,7 +410,7 @@ class S3Listener {
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve())).then(() =>
       Promise.all([readNotifier.flush(), gateway.callers.flushSignIns()]),
     );
-    await withTimeout(runtime.timers, DRAIN_MS, Promise.all([closed, ...this.#notifiers.map((notifier) => notifier.stop())]));
+    await withTimeout(runtime.timers, DRAIN_MS, Promise.all([closed, ...notifiers.map((notifier) => notifier.stop())]));
     this.#server.closeAllConnections();
     readNotifier.close();
     await Promise.all([requestLog.flush(), this.#audit?.stop()]);
@@ -436,12 +443,13 @@ class S3Listener {
   }
 
   #hear(news: News): void {
-    const { requestLog, sources, gateway } = this.#parts;
+    const { requestLog, sources, gateway, notifiers } = this.#parts;
     if (news.kind === "certificate") this.#useCertificate(news.certificate);
     else if (news.kind === "traces") this.#feed.follow(news.target);
     else if (news.kind === "accessLog") requestLog.append(news.lines);
     else if (news.kind === "auditWebhooks") this.#hearOfAudit(news);
     else if (news.kind === "source") sources?.add(news.operation, news.source);
+    else if (news.kind === "notificationRules") for (const notifier of notifiers) notifier.readRulesOf(news.bucket);
     else if (news.kind === "traffic") this.#meter.buckets.merge(news.buckets, this.#options.runtime.clock.monotonicMs());
     else gateway.hear(news);
   }
@@ -477,9 +485,9 @@ class S3Listener {
 
   #startNotifiers(): void {
     const { targets = [], runtime } = this.#options;
-    const { client, sources, formats } = this.#parts;
+    const { client, sources, formats, notifiers } = this.#parts;
     const common = { client, runtime, formats, sources, buckets: new Buckets(client, runtime) };
-    this.#notifiers = targets.map((target) => new Notifier({ ...common, target: new Target(target, runtime) }));
+    for (const target of targets) notifiers.push(new Notifier({ ...common, target: new Target(target, runtime) }));
   }
 
   /** Passes the certificate on to the other gateways of the port, now and after each renewal. */
@@ -506,7 +514,7 @@ class S3Listener {
     const { runtime } = this.#options;
     const { client, cache, requestLog } = this.#parts;
     const ofRequests = this.#meter.metrics() + this.#bucketTraffic() + requestMemory().metrics() + requestLogMetrics(requestLog);
-    const ofWebhooks = webhookMetrics(this.#notifiers, client.timeMs());
+    const ofWebhooks = webhookMetrics(this.#parts.notifiers, client.timeMs());
     const ofDirectory = this.#directory === undefined ? "" : ldapMetrics(this.#directory);
     return (
       ofRequests +

@@ -288,7 +288,7 @@ describe("the configuration of a bucket", () => {
   });
 
   test("gets an unused ID for each new rule", async () => {
-    const sent = configuration({}, {}, {})
+    const sent = configuration({}, { prefix: "a" }, { prefix: "b" })
       .replace("<Id>r0</Id>", "<Id>rule-2</Id>")
       .replaceAll(/<Id>r[12]<.Id>/g, "");
     expect((await s3.send("PUT", "/plain?notification", sent)).status).toBe(200);

@@ -1,9 +1,12 @@
 /** A bucket notifies a queue and a webhook of the same name, through a real gateway and cluster. */
-import { afterAll, beforeAll, expect, test } from "bun:test";
+import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { webhookFindings } from "../../../src/core/doctor/webhooks.ts";
 import { webhookRefusals } from "../../../src/frontends/doctor/webhook-refusals.ts";
+import { rulesIn } from "../../../src/frontends/s3/gateway/notification-rules.ts";
+import { Notifier } from "../../../src/frontends/s3/notifications/notifier.ts";
 import { KINDS } from "../../../src/frontends/s3/notifications/senders/kinds.ts";
+import { parseXml } from "../../../src/frontends/s3-protocol/parse-xml.ts";
 import { LONG } from "../../support/long.ts";
 import { until } from "../../support/patience.ts";
 import { FakeQueue } from "./fake-queue.ts";
@@ -56,6 +59,30 @@ test("a queue that is down delays no webhook, and gets its events in order after
   expect(JSON.parse(put.body)).toMatchObject({ Key: "photos/a b", Records: [{ eventSource: "minio:s3" }] });
   const metrics = await (await fetch(`${s3.gateway.endpoint}/.metrics`)).text();
   expect(metrics.match(/^qdfs_webhook_gaps_total\{.*\} 0$/gm)).toHaveLength(2);
+});
+
+test("adding a rule that the bucket already has changes nothing", async () => {
+  await s3.send("PUT", "/photos?notification", rulesFor("my-app:webhook", "my-app:fake", "my-app:fake"));
+  const { xml } = await s3.send("GET", "/photos?notification");
+  expect(xml?.all("QueueConfiguration").map((rule) => rule.textOf("Id"))).toEqual(["rule-1", "rule-2"]);
+});
+
+test("the rule of a target that is gone may stay while others change, but no new rule may name that target", () => {
+  const parsed = (text: string) => parseXml(text).children;
+  const present = rulesIn(parsed(rulesFor("old:redis")), new Set(["old:redis"]));
+  const changed = (text: string) => rulesIn(parsed(text), new Set(["new:redis"]), present);
+  expect(changed(rulesFor("old:redis", "new:redis"))).toHaveLength(2);
+  expect(() => changed(rulesFor("old:redis").replace("Created:*", "Created:Put"))).toThrow("only arn:minio:sqs::new:redis.");
+  expect(() => changed(rulesFor("other:redis"))).toThrow("only arn:minio:sqs::new:redis.");
+});
+
+test("a notifier follows the first rule of a bucket without waiting for its next round", async () => {
+  using told = spyOn(Notifier.prototype, "readRulesOf");
+  await s3.send("PUT", "/films");
+  await s3.send("PUT", "/films?notification", rulesFor("my-app:fake"));
+  expect(told.mock.calls).toEqual([["films"], ["films"]]);
+  await s3.send("PUT", "/films/a", "1");
+  await until(() => queue.keys.includes("films/a"));
 });
 
 test.if(LONG)("the doctor says why a queue refuses an object, and other objects are sent meanwhile", async () => {

@@ -63,6 +63,8 @@ export interface Call extends ClusterAccess {
   readonly configuredRegion?: string | undefined;
   /** The IDs of the webhooks and queues that buckets may notify. */
   readonly targets: ReadonlySet<string>;
+  /** Is called when a bucket has new rules for them, and no cache has the old ones. */
+  readonly onNotificationRules?: ((bucket: string) => void) | undefined;
   readonly kms?: KmsOptions | undefined;
   /** The headers to store with a new version that is written with SSE-KMS. */
   readonly kmsLabel?: KmsLabel | undefined;

@@ -72,6 +72,7 @@ export interface GatewayParts {
   /** Takes the place of the directory that `ldap` names. */
   readonly ldapServer?: LdapServer | undefined;
   readonly kms?: Call["kms"];
+  readonly onNotificationRules?: Call["onNotificationRules"];
   readonly readNotifier?: ReadNotifier | undefined;
   readonly sources?: EventSources | undefined;
   /** The domain for virtual-hosted-style requests, whose host names the bucket, as in `photos.DOMAIN`. */
@@ -338,6 +339,7 @@ export class Gateway {
       configuredRegion,
       targets,
       kms: this.#parts.kms,
+      onNotificationRules: this.#parts.onNotificationRules,
       readNotifier: this.#parts.readNotifier,
       sources: this.#parts.sources,
       owners,

@@ -21,6 +21,8 @@ export type News =
   | { readonly kind: "accessLog"; readonly lines: string }
   /** The client that has made a change. This is also only for the first gateway. */
   | { readonly kind: "source"; readonly operation: string; readonly source: EventSource }
+  /** A bucket has new notification rules. This is for the first gateway, which has the notifiers. */
+  | { readonly kind: "notificationRules"; readonly bucket: string }
   /** The traffic of the buckets since the last such news, for the first gateway. */
   | { readonly kind: "traffic"; readonly buckets: ReadonlyMap<string, Traffic> }
   /** Where to send requests while there are traces. Only the first gateway hears of them from a SuperNode. */

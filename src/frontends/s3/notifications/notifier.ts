@@ -18,6 +18,7 @@ const BUCKETS_MAX = 400;
 const READS = { count: 16, weight: Number.POSITIVE_INFINITY };
 /** In a cluster with very many buckets, reading their rules takes no more than this share of the time. */
 const READING_SHARE = 0.05;
+const UNREADABLE = "the rules for a target cannot be read because of a bug";
 
 export class Notifier {
   readonly target: Target;
@@ -42,6 +43,12 @@ export class Notifier {
   /** The number of objects whose notifications the target refuses. 0 also if another gateway notifies it. */
   get refusedCount(): number {
     return this.#buckets?.refusedCount ?? 0;
+  }
+
+  /** Follows the new rules of a bucket now. Otherwise that happens when all rules are read again, every few seconds. */
+  readRulesOf(bucket: string): void {
+    const { runtime } = this.#parts;
+    this.#buckets?.readRulesOf(bucket).catch((error: unknown) => runtime.log.warn(UNREADABLE, { target: this.target.id, error }));
   }
 
   /** Stops sending and releases the lease, so that another gateway can take over. */
@@ -129,10 +136,10 @@ class BucketNotifiers {
         await this.#names(),
         READS,
         () => 1,
-        (bucket) => this.#readRulesOf(bucket),
+        (bucket) => this.readRulesOf(bucket),
       );
     } catch (error) {
-      log.warn("the rules for a target cannot be read because of a bug", { target: this.#parts.target.id, error });
+      log.warn(UNREADABLE, { target: this.#parts.target.id, error });
     }
     this.#isReading = false;
     const nowMs = clock.monotonicMs();
@@ -151,7 +158,7 @@ class BucketNotifiers {
     return names;
   }
 
-  async #readRulesOf(bucket: string): Promise<void> {
+  async readRulesOf(bucket: string): Promise<void> {
     const { buckets, target, runtime } = this.#parts;
     const settings = await buckets.settings(bucket).catch((error: unknown) => {
       if (!isOperatingFailure(error)) throw error;
