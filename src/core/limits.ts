@@ -46,7 +46,7 @@ export const PARITY_SHARDS_MAX = 4;
 export const SHARDS_ASKED_MAX = 256;
 /** The most inline versions that a replica is asked to check in one request (P75). */
 export const PIECES_ASKED_MAX = 256;
-/** Chunks of one version; each takes 8 bytes in the head. */
+/** Chunks of one version; each takes 8 bytes in the head, or 12 with compression. */
 export const CHUNKS_MAX = 32_768;
 /** The size of a file whose size is known when its upload begins. */
 export const FILE_BYTES_MAX: number = CHUNKS_MAX * CHUNK_BYTES_MAX;

@@ -5,12 +5,12 @@
  *
  * Only SHA-256 decides that bytes are the same. The checksum in the head only says which chunks are worth comparing.
  */
-import { checksumOf } from "../../core/base/checksum.ts";
 import type { ChunkId } from "../../core/base/ids.ts";
 import { CHUNKS_IN_FLIGHT, EXTENTS_MAX } from "../../core/limits.ts";
 import type { Random } from "../../core/ports.ts";
 import { chunkId, chunksOf, type NamedChunk, partsOfId, type VersionExtents } from "../../core/wire/extents.ts";
 import type { Comparison } from "./chunk-stores.ts";
+import { chunkStoredAs } from "./compression.ts";
 import { SINGLE_COPY_FACTOR } from "./transfer-limits.ts";
 
 export interface ChunkChooserParts {
@@ -52,9 +52,12 @@ export class ChunkChooser {
     }
   }
 
-  /** Chooses the id of one chunk. Must be called in index order, but several calls may be in flight. */
-  async choose(index: number, bytes: Uint8Array): Promise<Choice> {
-    const own = { chunk: chunkId(this.#upload, index), sizeBytes: bytes.length, checksum: checksumOf(bytes) };
+  /**
+   * Chooses the id of one chunk, whose `sizeBytes` of content are stored as `bytes`. Must be called in index order, but several
+   * calls may be in flight.
+   */
+  async choose(index: number, bytes: Uint8Array, sizeBytes: number = bytes.length): Promise<Choice> {
+    const own = chunkStoredAs(chunkId(this.#upload, index), sizeBytes, bytes);
     const before = this.#shareable.get(index * this.#parts.chunkSizeBytes);
     const similar = before?.checksum === own.checksum && before.sizeBytes === own.sizeBytes ? before : undefined;
     const mayBeStored = this.#isResuming;

@@ -21,6 +21,8 @@ export interface ChunkToPut {
   readonly owner: Path;
   readonly bytes: Uint8Array;
   readonly checksum: string;
+  /** Set if `bytes` are compressed. */
+  readonly compressedBytes?: number | undefined;
   readonly configuration: Configuration;
   /** How an error message begins: `chunk 3 of /big`. */
   readonly what: string;

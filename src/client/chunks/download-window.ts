@@ -248,15 +248,16 @@ export class DownloadWindow<Pages extends ZeroCopyBytes> {
     const spanBytesMax = this.#parts.spanBytesMax(chunk, start);
     const restBytes = Math.min(chunk.sizeBytes - start, end + 1 - this.#plannedTo, spanBytesMax);
     const isPrefetch = this.#spans.length > 0;
-    if (this.#wantsWhole(chunk, restBytes) && memory.takeSpare(chunk.sizeBytes + LARGE_PIECE_BYTES)) {
-      this.#fetch(chunk, start, restBytes, chunk.sizeBytes + LARGE_PIECE_BYTES);
+    const wholeBytes = chunk.sizeBytes + LARGE_PIECE_BYTES;
+    if (this.#wantsWhole(chunk, restBytes) && memory.takeSpare(wholeBytes + compressedShareOf(chunk, wholeBytes))) {
+      this.#fetch(chunk, start, restBytes, wholeBytes);
       return true;
     }
     for (let bytesMax = this.#windowBytes; ; bytesMax /= 2) {
       const { sizeBytes, memoryBytes } = spanOf(chunk.sizeBytes, start, restBytes, bytesMax);
       if (isPrefetch && !this.#hasRoomAhead(sizeBytes)) return false;
       const takenBytes = isPrefetch || memoryBytes > DOWNLOAD_PIECE_BYTES ? memoryBytes : 0;
-      if (takenBytes === 0 || memory.take(takenBytes, isPrefetch ? "slow" : this.#kind)) {
+      if (takenBytes === 0 || memory.take(takenBytes + compressedShareOf(chunk, takenBytes), isPrefetch ? "slow" : this.#kind)) {
         this.#fetch(chunk, start, sizeBytes, takenBytes);
         this.#windowBytes = bytesMax;
         return true;
@@ -287,6 +288,8 @@ export class DownloadWindow<Pages extends ZeroCopyBytes> {
       else span.deferred = result;
     });
     fetched.catch(() => {}); // the error of a prefetch is thrown when the reader reaches its span
+    const compressedBytes = compressedShareOf(chunk, takenBytes);
+    if (compressedBytes > 0) fetched.finally(() => this.#parts.memory.give(compressedBytes)).catch(() => {});
     const span: Span<Pages> = { sizeBytes, fetched, takenBytes };
     this.#spans.push(span);
     this.#plannedTo += sizeBytes;
@@ -326,6 +329,11 @@ export class DownloadWindow<Pages extends ZeroCopyBytes> {
     this.#parts.memory.give(span.takenBytes);
     span.takenBytes = 0;
   }
+}
+
+/** The memory that a span needs beside its own `takenBytes`, until its bytes are decompressed. */
+function compressedShareOf({ sizeBytes, compressedBytes = 0 }: PlacedChunk, takenBytes: number): number {
+  return Math.ceil((takenBytes * compressedBytes) / sizeBytes);
 }
 
 function isBeingFetched({ bytes, deferred }: Span): boolean {

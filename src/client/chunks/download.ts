@@ -3,7 +3,7 @@
  * Each is verified against its checksum in the head
  * before any of it is passed on (I10). If a copy is missing, slow or corrupt, the next replica is asked, and the store with the
  * bad copy is told. Of a chunk that is only needed in part, just that range is read (range-read.ts). A large chunk with
- * an erasure code is read as several ranges.
+ * an erasure code is read as several ranges. A compressed chunk is decompressed before the cache or the reader gets it.
  */
 
 import type { ByteRange } from "../../core/base/byte-range.ts";
@@ -21,6 +21,7 @@ import { EventQueue } from "../../core/routing/event-queue.ts";
 import { chunksFrom, type NamedChunk } from "../../core/wire/extents.ts";
 import type { Version } from "../../core/wire/generated/messages.ts";
 import { CHUNK_HEDGE_MS } from "./chunk-stores.ts";
+import { readCompressedChunk, readCompressedRange } from "./compressed-read.ts";
 import { type DeferredSpan, DownloadWindow } from "./download-window.ts";
 import {
   type ChunkRange,
@@ -93,7 +94,7 @@ export async function* download<Pages extends ZeroCopyBytes = never>(
     fetch: (chunk, start, end, signal) => {
       const what = `chunk ${chunk.index} of ${path}`;
       const wanted = { ...chunk, start, end, isIsolated: true, owner: path, what, download: window };
-      const mayDefer = isDirect && chunk.sizeBytes <= TRANSFER_BUFFER_BYTES_MAX;
+      const mayDefer = isDirect && chunk.sizeBytes <= TRANSFER_BUFFER_BYTES_MAX && chunk.compressedBytes === undefined;
       return mayDefer ? getOrDefer(ports, wanted, signal, buffers, zeroCopy) : getChunk(ports, wanted, signal, buffers);
     },
   });
@@ -163,9 +164,13 @@ async function getChunk(
 ): Promise<Uint8Array> {
   const { owner, start, end, mayBorrow, isStreamed, isLastUse, download } = wanted;
   if (isZeros(wanted)) return buffers?.take(end + 1 - start).fill(0) ?? new Uint8Array(end + 1 - start);
-  const fetch = (into: BufferPool | undefined) => fetchChunk(ports, wanted, signal, into);
+  const isCompressed = wanted.compressedBytes !== undefined;
+  const fetchStored = (stored: ChunkToGet, into: BufferPool | undefined) => fetchChunk(ports, stored, signal, into);
+  const fetch = (into: BufferPool | undefined) =>
+    isCompressed ? readCompressedChunk(ports, wanted, into, fetchStored) : fetchStored(wanted, into);
   const isRanged = wanted.isIsolated && isWorthRanging(wanted);
-  const fetchRange = isRanged ? (into: BufferPool | undefined) => readRange(ports, wanted, into) : undefined;
+  const readPart = isCompressed ? readCompressedRange : readRange;
+  const fetchRange = isRanged ? (into: BufferPool | undefined) => readPart(ports, wanted, into) : undefined;
   const { wholeChunks } = ports.limits;
   // A download has taken memory only for its range. If the whole chunk has to be fetched, that needs more.
   const isLimited = isRanged && download !== undefined;

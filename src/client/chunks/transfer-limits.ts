@@ -5,6 +5,7 @@ import { BufferPool, type BufferSource } from "../../core/base/memory/buffer-poo
 import { limitToBudget, processMemoryBytes } from "../../core/base/memory/memory-budget.ts";
 import { CHUNK_MEMORY_WAIT_MS, MIB } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
+import type { FrameTable } from "./compression.ts";
 import { DownloadMemory } from "./download-memory.ts";
 import { UploadMemory } from "./upload-memory.ts";
 import { WholeChunks } from "./whole-chunks.ts";
@@ -20,6 +21,10 @@ export const SLOTS_PER_CHUNK = 12;
 export const SINGLE_COPY_FACTOR = 3;
 /** For how many large chunks the replica that serves their ranges is remembered. */
 const RANGE_REPLICAS_MAX = 4_096;
+/** For how many compressed chunks the places of the frames are remembered. A table takes about 1 KiB. */
+const FRAME_TABLES_MAX = 1_024;
+/** Each chunk that is being compressed needs a second buffer. With two at a time, a short chunk can overtake a long one. */
+const CHUNKS_COMPRESSED_MAX = 2;
 /** Enough for the parity of 2+2, if all chunks that are sent at a time are large. */
 const PARITY_KEPT_BYTES_MAX = 64 * MIB;
 
@@ -34,6 +39,9 @@ export class TransferLimits {
   readonly wholeChunks: WholeChunks;
   /** A replica reads a whole chunk before it serves the first range of it, so further ranges go to the same one. */
   readonly rangeReplicas = new BoundedCache<ChunkId, NodeNumber>(RANGE_REPLICAS_MAX);
+  readonly compressing = new Semaphore(CHUNKS_COMPRESSED_MAX);
+  /** Saves further ranges of a compressed chunk one request. */
+  readonly frameTables = new BoundedCache<string, FrameTable>(FRAME_TABLES_MAX);
 
   /** `uploadWaitMs` limits how long an upload waits for memory. By default, it waits until the others have sent their chunks. */
   constructor({ timers, clock }: Runtime, uploadWaitMs?: number) {

@@ -33,6 +33,7 @@ import { ChunkChooser } from "./chunk-chooser.ts";
 import { ChunkFiller } from "./chunk-filler.ts";
 import { abandonStragglers, ChunkPut, type ChunkToPut, type StoringChunk } from "./chunk-put.ts";
 import type { ChunkStores, Comparison } from "./chunk-stores.ts";
+import { compressInPlace, isWorthCompressing } from "./compression.ts";
 import { ContentReader } from "./content-reader.ts";
 import { DirectPut, shardTargetOf } from "./direct-put.ts";
 import { KeepAlive } from "./keep-alive.ts";
@@ -283,9 +284,10 @@ class Uploading {
     if (holder.map.policy.autoPurge && !isResumable) stores.release(this.#owner, this.#sent.chunks);
   }
 
-  /** The checksum is undefined if it is that of the only chunk. */
+  /** The checksum is undefined if it is that of the only chunk's stored bytes. */
   async #sendAll(filler: ChunkFiller): Promise<{ sizeBytes: number; checksum: string | undefined }> {
     let whole: StreamingChecksum | undefined;
+    let ofOnlyChunk: string | undefined;
     const { needsChecksum = true, isSizeExact, sizeHintBytes } = this.#request;
     let sizeBytes = 0;
     for (let index = 0; ; index += 1) {
@@ -302,15 +304,20 @@ class Uploading {
         whole.update(bytes);
       }
       sizeBytes += bytes.length;
-      this.#note(this.#store(index, bytes, buffer), bytes.length);
+      const keepChecksum = (): void => {
+        if (needsChecksum && whole === undefined) ofOnlyChunk = checksumOf(bytes);
+      };
+      const isTried = isWorthCompressing(this.#ports.holder.map, bytes);
+      const stored = isTried ? await compressInPlace(this.#ports, bytes, keepChecksum) : bytes;
+      this.#note(this.#store(index, bytes.length, stored, buffer), bytes.length);
       if (isLast) break;
     }
-    return { sizeBytes, checksum: needsChecksum ? whole?.digest() : "" };
+    return { sizeBytes, checksum: needsChecksum ? (whole?.digest() ?? ofOnlyChunk) : "" };
   }
 
   /** Stores a chunk, unless it is stored already. */
-  async #store(index: number, bytes: Uint8Array, buffer: Uint8Array): Promise<void> {
-    const { chunk, isStored } = await this.#chooser.choose(index, bytes);
+  async #store(index: number, sizeBytes: number, bytes: Uint8Array, buffer: Uint8Array): Promise<void> {
+    const { chunk, isStored } = await this.#chooser.choose(index, bytes, sizeBytes);
     this.#chunks[index] = chunk;
     if (!isStored) return await this.#send(index, chunk, bytes, buffer);
     this.#give(buffer, true);

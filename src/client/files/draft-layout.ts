@@ -11,7 +11,7 @@
  */
 import { CHECKSUM_BYTES } from "../../core/base/checksum.ts";
 import { CHUNK_BYTES_MAX, CHUNKS_MAX, EXTENT_BYTES, EXTENTS_MAX, KIB } from "../../core/limits.ts";
-import { chunkId, type NamedChunk, partsOfId } from "../../core/wire/extents.ts";
+import { COMPRESSED_SIZE_BYTES, chunkId, type NamedChunk, partsOfId } from "../../core/wire/extents.ts";
 
 const SLICES_PER_CHUNK = 32;
 /** The first change of a full chunk cuts it into at most this many pieces. */
@@ -43,6 +43,8 @@ export interface Span {
 }
 
 export interface LayoutRules {
+  /** New chunks may be compressed, so that each takes more of the head. */
+  readonly compresses?: boolean | undefined;
   /** The cluster's size of a chunk. */
   readonly chunkSizeBytes: number;
   /** The maximum number of bytes that this version's extents may take in the file's head (its metadata record). */
@@ -92,8 +94,10 @@ export function compactLayout(spans: readonly Span[], rules: LayoutRules): reado
   if (hasGrown) layout = mergeTail(layout, chunkSizeBytes);
   // If the head has enough room, do not merge the last chunks of a growing file: that would make every append expensive.
   const sparedCount = hasGrown ? Math.min(TAIL_CHUNKS, Math.floor(headBytesMax / KIB)) : 0;
+  const hasSizes = rules.compresses || spans.some(({ chunk }) => chunk?.compressedBytes);
+  const entryBytes = CHECKSUM_BYTES + (hasSizes ? COMPRESSED_SIZE_BYTES : 0);
   layout = mergeWhile(layout, chunkSizeBytes, sparedCount, (chunks, extents) => {
-    const excessBytes = chunks * CHECKSUM_BYTES + extents * EXTENT_BYTES - headBytesMax;
+    const excessBytes = chunks * entryBytes + extents * EXTENT_BYTES - headBytesMax;
     return excessBytes > 0 ? excessBytes + Math.min(SPARE_HEAD_BYTES, headBytesMax / 8) : 0;
   });
   // Use chunks above the normal size only if the version would otherwise exceed CHUNKS_MAX or EXTENTS_MAX.

@@ -100,7 +100,11 @@ export class Draft {
     this.inline = base?.inline;
     if (base === undefined || base.version.sizeBytes === 0) return;
     if (base.inline !== undefined) this.#blocks.push(this.#newBlock(base.inline));
-    else for (const chunk of chunksOf(base.version)) this.#addChunk(chunk);
+    else
+      for (const chunk of chunksOf(base.version)) {
+        this.#addChunk(chunk);
+        if (chunk.sizeBytes === base.version.sizeBytes) upload.noteContent(chunk.chunk, base.version.checksum);
+      }
     assert(this.sizeBytes === base.version.sizeBytes, "a small version comes with its content");
   }
 
@@ -240,6 +244,7 @@ export class Draft {
       chunkSizeBytes: this.#chunkSizeBytes,
       headBytesMax: extentsBytesMax(this.#ports.client.map.policy.keepVersions, base),
       zerosBytes: Math.max(0, ...this.#zeros.keys()),
+      compresses: this.#ports.client.map.policy.compress,
       hasGrown: this.sizeBytes > (base?.sizeBytes ?? 0),
     };
     const maySlice = extentsBytes(base?.extents ?? []) <= rules.headBytesMax;

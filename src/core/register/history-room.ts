@@ -1,5 +1,6 @@
 /** How the versions of a file share the bytes of its head. Coordinators enforce it, and mounts cut their files to fit. Pure. */
 
+import { sumBy } from "../base/arithmetic.ts";
 import { HEAD_BYTES_MAX, KEEP_VERSIONS_DEFAULT, KIB } from "../limits.ts";
 import { headCodec } from "../wire/codec.ts";
 import { extentsBytes } from "../wire/extents.ts";
@@ -15,6 +16,8 @@ const RECENT_BYTES_MAX = HEAD_BYTES_MAX - 112 * KIB;
 const WITH_PREVIOUS_BYTES_MAX = HEAD_BYTES_MAX - 48 * KIB;
 /** The encoded size in bytes of a version without metadata, not counting its extents. */
 const PLAIN_VERSION_BYTES = 400;
+/** The tag and the length of a short field. */
+const FIELD_BYTES = 2;
 
 /** An upper estimate of a version's encoded size. */
 export function historyBytes(version: Version): number {
@@ -41,13 +44,23 @@ export function fitsHistory(count: number, sizeBytes: number, current: Version):
 export function fitsAsPrevious(history: readonly Version[], current: Version): boolean {
   if (history.slice(0, -1).some(({ tombstone }) => !tombstone)) return false;
   const head = { ...headAlone(current), history };
-  return headCodec.encode(head).length <= WITH_PREVIOUS_BYTES_MAX + roomForEnvelopes(head);
+  return headCodec.encode(head).length <= WITH_PREVIOUS_BYTES_MAX + extraHeadBytes(head);
 }
 
-/** A head may exceed HEAD_BYTES_MAX by the envelopes of its two newest contents, so that any two objects still fit. */
-export function roomForEnvelopes({ current, history }: Pick<Head, "current" | "history">): number {
+/**
+ * A head may exceed HEAD_BYTES_MAX by the envelopes and the compressed sizes of its two newest contents, so that any two objects
+ * still fit.
+ */
+export function extraHeadBytes({ current, history }: Pick<Head, "current" | "history">): number {
   const previous = history.find(({ tombstone }) => !tombstone);
-  return envelopeBytes(current) + (previous === undefined ? 0 : envelopeBytes(previous));
+  return extraBytesOf(current) + (previous === undefined ? 0 : extraBytesOf(previous));
+}
+
+function extraBytesOf(version: Version): number {
+  const sizesBytes = sumBy(version.extents, ({ compressedSizes }) =>
+    compressedSizes ? FIELD_BYTES + compressedSizes.length : 0,
+  );
+  return envelopeBytes(version) + sizesBytes;
 }
 
 /**

@@ -47,7 +47,14 @@ const Put = v.object({
   /** Empty until all of the content is verified and stored. */
   extents: v.pipe(
     v.array(
-      v.object({ upload: v.string(), chunkSizeBytes: v.number(), checksums: Base64, first: v.number(), sizeBytes: v.number() }),
+      v.object({
+        upload: v.string(),
+        chunkSizeBytes: v.number(),
+        checksums: Base64,
+        compressedSizes: v.optional(Base64),
+        first: v.number(),
+        sizeBytes: v.number(),
+      }),
     ),
     v.readonly(),
   ),
@@ -267,7 +274,11 @@ export class PreparedContent implements Disposable {
   }
 
   #set({ name, key }: Place, put: Put): void {
-    const extents = put.extents.map((extent) => ({ ...extent, checksums: Buffer.from(extent.checksums).toString("base64") }));
+    const extents = put.extents.map(({ checksums, compressedSizes, ...extent }) => ({
+      ...extent,
+      checksums: checksums.toBase64(),
+      compressedSizes: compressedSizes?.toBase64(),
+    }));
     this.#index.set(name, key, JSON.stringify({ ...put, extents }));
   }
 }

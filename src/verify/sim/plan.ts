@@ -268,6 +268,7 @@ function shapeOf({ seed, nodes: wanted }: PlanOptions, recipe: Recipe): ClusterS
     upgrades: recipe.upgrades,
     versioned: recipe.versioned,
     purges: recipe.purges,
+    compress: recipe.compress,
     coding: coding && recipe.directShards ? { ...coding, directShards: true, isSetFirst: true } : coding,
     ...(recipe.superNodes && { superNodes: pick([1, 3, 3, 3, 3, 3, 5, 5], random.unit()), isOpen: random.unit() < 0.4 }),
     ...(recipe.reports && { reports: true, superNodes: pick([1, 3, 3, 3], random.unit()) }),

@@ -123,6 +123,8 @@ export interface Recipe {
   readonly checksTime?: boolean;
   /** After the operations, the disks run low, and automatic purging has to make room. */
   readonly autoPurge?: boolean;
+  /** Clients compress their chunks. */
+  readonly compress?: boolean;
   /** A client compares the past of a bucket with --keep to what was acknowledged (invariants/window.ts). */
   readonly checksWindow?: boolean;
   /** Minimum and maximum number of DataNodes beyond n. If left out, the seed decides. */
@@ -847,6 +849,26 @@ export const RECIPES: readonly Recipe[] = [
     lastsMs: [600_000],
     links: GOOD_LINKS,
     checksOutage: true,
+  },
+  {
+    ...LAID_OUT,
+    name: "compression",
+    summary: "clients compress their chunks, with damage, lost shards, crashes, cuts and the collection of garbage",
+    weights: { ...STRIPES, "bit-flip": 3, "shard-loss": 3, outage: 2, loss: 1, "client-death": 1 },
+    chunkedShare: 0.8,
+    garbage: true,
+    compress: true,
+  },
+  {
+    ...BASE,
+    name: "compressed-copies",
+    summary: "compressed chunks are stored as copies, which are damaged, repaired, moved and collected",
+    weights: { ...DEATHS, ...DISKS, isolate: 1, wipe: 1, join: 1, drain: 1 },
+    faults: [3, 9],
+    operations: 60,
+    chunkedShare: 0.8,
+    garbage: true,
+    compress: true,
   },
 ];
 

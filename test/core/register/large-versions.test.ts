@@ -10,7 +10,7 @@ import { KEY_ENVELOPE } from "../../../src/core/register/customer-key.ts";
 import { decide } from "../../../src/core/register/decide.ts";
 import { absentHead, NO_VERSION } from "../../../src/core/register/head.ts";
 import { archiving, versionsBeyondRetention } from "../../../src/core/register/history.ts";
-import { reducedVersionCount, roomForEnvelopes } from "../../../src/core/register/history-room.ts";
+import { extraHeadBytes, reducedVersionCount } from "../../../src/core/register/history-room.ts";
 import { headCodec } from "../../../src/core/wire/codec.ts";
 
 const REMOVE = { remove: { by: "" } };
@@ -43,7 +43,7 @@ function keptAfter(changes, { periods = [], keepVersions = 10, path = "/f", rand
     const leaving = versionsBeyondRetention(head, keepVersions, periods);
     const decision = decide(head, { path, operation, ...change }, { keepVersions, keepSinceMs: 0, nowMs: at + 1 }, { periods });
     head = archiving(decision.head, leaving);
-    expect(headCodec.encode(head).length).toBeLessThanOrEqual(HEAD_BYTES_MAX + roomForEnvelopes(head));
+    expect(headCodec.encode(head).length).toBeLessThanOrEqual(HEAD_BYTES_MAX + extraHeadBytes(head));
   }
   return [...head.history.map(({ version }) => version), ...archivedBelow(head, Number.POSITIVE_INFINITY)];
 }
@@ -61,6 +61,14 @@ test("the largest seal takes no room from the previous version, with or without 
   expect(keptAfter([sealed, sealed, sealed])).toEqual([2]);
   expect(keptAfter([sealed, REMOVE, sealed])).toEqual([2, 1]);
   expect(keptAfter([sealed, sealed, LARGEST, sealed, REMOVE], { periods: [{ fromMs: 0 }] })).toEqual([4, 3, 2, 1]);
+});
+
+test("the sizes of compressed chunks take no room from the previous version", () => {
+  const { version } = LARGEST.put;
+  const extents = version.extents.map((extent) => ({ ...extent, compressedSizes: new Uint8Array(extent.checksums.length / 2) }));
+  const compressed = { put: { version: { ...version, extents } } };
+  expect(keptAfter([compressed, compressed, compressed])).toEqual([2]);
+  expect(keptAfter([compressed, REMOVE, compressed])).toEqual([2, 1]);
 });
 
 test("it stays in the trash, and also when its name is used again", () => {

@@ -67,6 +67,16 @@ export function diskBytesPerByte({ storage, policy }: Pick<ClusterMap, "storage"
   return storage?.k ? (storage.k + storage.m) / storage.k : policy.n;
 }
 
+/** Files take whole blocks of this size. Only the tiny chunks of tests are counted in smaller ones. */
+const DISK_BLOCK_BYTES = 4 * KIB;
+
+/** The disk space that all copies or shards of a chunk of this size end up taking. */
+export function diskBytesOfChunk(map: ClusterMap, sizeBytes: number): number {
+  const { k, m } = codeFor(map, sizeBytes) ?? { k: 1, m: map.policy.n - 1 };
+  const blockBytes = Math.min(DISK_BLOCK_BYTES, map.policy.chunkSizeBytes / 16);
+  return (k + m) * Math.ceil(sizeBytes / k / blockBytes) * blockBytes;
+}
+
 export function isSameCode(a: Code, b: Code | null | undefined): boolean {
   return a.k === b?.k && a.m === b.m;
 }

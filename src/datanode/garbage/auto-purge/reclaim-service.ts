@@ -8,6 +8,7 @@ import { orphanAgeMs } from "../../../core/cluster/retention/retention.ts";
 import { CONTROL_CALL_MS, MIB, QUORUM_TIMEOUT_MS } from "../../../core/limits.ts";
 import { historyBytes } from "../../../core/register/history-room.ts";
 import { confirmsOf } from "../../../core/register/holdings.ts";
+import { plainExtents } from "../../../core/wire/extents.ts";
 import type { Head, OldVersion, Reclaim, Reclaimed, Version } from "../../../core/wire/generated/messages.ts";
 import { TimeSlice } from "../../../core/workers/time-slice.ts";
 import { downloadGraceMs } from "../chunks/chunk-release.ts";
@@ -67,8 +68,7 @@ export class ReclaimService {
     const { maps, runtime } = this.#parts;
     const atMs = runtime.clock.monotonicMs();
     for (const version of versions.filter(({ extents }) => extents.length > 0)) {
-      // The checksums are copied, because they may be views of a whole head.
-      const extents = version.extents.map((extent) => ({ ...extent, checksums: new Uint8Array(extent.checksums) }));
+      const extents = plainExtents(version.extents);
       const dropped = { path, version: { ...version, extents, metadata: {}, headers: {} }, atMs };
       this.#dropped.add(dropped);
       this.#droppedBytes += memoryOf(dropped);
