@@ -14,7 +14,12 @@ export async function fetchWithinOrigin(url: string, request: RequestInit, statu
   let current = new URL(url);
   for (let redirects = 0; ; redirects += 1) {
     // The caller's signal limits the time. The runtime's own limit would end a request after five minutes.
-    const answer = await fetch(current, { ...request, redirect: "manual", timeout: false });
+    const answer = await fetch(current, { ...request, redirect: "manual", timeout: false }).catch((error: unknown) => {
+      // Some errors quote the URL, whose path or query may be a secret.
+      if (error instanceof Error && error.message.includes(' fetching "'))
+        error.message = error.message.replace(/ fetching ".*/s, "");
+      throw error;
+    });
     const location = statuses.includes(answer.status) ? answer.headers.get("location") : null;
     const next = location === null ? null : URL.parse(location, current.href);
     if (next?.origin !== current.origin || next.protocol !== current.protocol || redirects === REDIRECTS_MAX) return answer;
