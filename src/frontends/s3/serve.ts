@@ -78,6 +78,14 @@ import { SuperNodeLink } from "./supernode-link.ts";
 import { TraceFeed } from "./trace/feed.ts";
 import { currentTraceparent } from "./tracing.ts";
 
+/**
+ * The process ends DRAIN_MS after the signal. Requests leave the last part of that time to the audit webhooks, which leave the
+ * last part of theirs for saving or counting what they could not send.
+ */
+const AUDIT_STOP = { reservedMs: 2_500, savingMs: 1_000 };
+/** How long a request may take to notice that its connection was closed. */
+const CUT_OFF_MS = 500;
+
 interface CacheOptions {
   readonly directory: string;
   /** Size limit of the cache on disk. */
@@ -297,6 +305,9 @@ class S3Listener {
     this.#options.noZeroCopy ? undefined : zeroCopySource(this.#options.siblings?.count),
   );
   readonly #responses = new OpenResponses();
+  /** The number of requests in progress, and who waits for their end. */
+  #answering = 0;
+  #onIdle: (() => void) | undefined;
   readonly #feed: TraceFeed;
   #link: SuperNodeLink | undefined;
   #reporter: PortReporter | undefined;
@@ -410,10 +421,22 @@ class S3Listener {
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve())).then(() =>
       Promise.all([readNotifier.flush(), gateway.callers.flushSignIns()]),
     );
-    await withTimeout(runtime.timers, DRAIN_MS, Promise.all([closed, ...notifiers.map((notifier) => notifier.stop())]));
+    const endMs = runtime.clock.monotonicMs() + DRAIN_MS;
+    const requestsMs = DRAIN_MS - (this.#audit === undefined ? 0 : AUDIT_STOP.reservedMs);
+    await withTimeout(runtime.timers, requestsMs, Promise.all([closed, ...notifiers.map((notifier) => notifier.stop())]));
     this.#server.closeAllConnections();
     readNotifier.close();
-    await Promise.all([requestLog.flush(), this.#audit?.stop()]);
+    // The requests that have been cut off are logged, too.
+    if (this.#answering > 0)
+      await withTimeout(
+        runtime.timers,
+        CUT_OFF_MS,
+        new Promise<void>((resolve) => {
+          this.#onIdle = resolve;
+        }),
+      );
+    const sendingMs = Math.max(0, endMs - runtime.clock.monotonicMs() - AUDIT_STOP.savingMs);
+    await Promise.all([requestLog.flush(), this.#audit?.stop(sendingMs)]);
     await this.#feed.close();
     await this.#link?.stop();
     await closeResources(this.#parts);
@@ -431,7 +454,9 @@ class S3Listener {
     const onAccepted = (): void => guard.proved(remoteAddress, remotePort);
     const onChecked = guard.spare(remoteAddress, remotePort);
     const events = { begin, onAccepted, onChecked };
-    respond(gateway, this.#meter, this.#zeroCopyResponses, runtime, request, response, events).catch((error: unknown) => {
+    this.#answering += 1;
+    respond(gateway, this.#meter, this.#zeroCopyResponses, runtime, request, response, events).then(this.#answered, (error) => {
+      this.#answered();
       onChecked();
       // When a client disconnects, a write may fail before the response is marked as destroyed.
       const hasLeft = response.destroyed || ["ERR_STREAM_DESTROYED", "ECONNRESET", "EPIPE"].includes(systemCode(error));
@@ -441,6 +466,11 @@ class S3Listener {
       request.socket.destroy();
     });
   }
+
+  readonly #answered = (): void => {
+    this.#answering -= 1;
+    if (this.#answering === 0) this.#onIdle?.();
+  };
 
   #hear(news: News): void {
     const { requestLog, sources, gateway, notifiers } = this.#parts;

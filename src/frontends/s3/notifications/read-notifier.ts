@@ -1,6 +1,7 @@
 /** Notifies targets of the reads that this gateway answers. The cluster does not log reads, so each is sent at most once. */
 
 import { watchedVersionOf } from "../../../client/files/watch.ts";
+import { withTimeout } from "../../../core/base/concurrency/timeout.ts";
 import { messageOf } from "../../../core/base/errors.ts";
 import { LineLimit } from "../../../core/base/line-limit.ts";
 import { isAboutEvent, isAboutKey, rulesFor } from "../../../core/bucket-settings/notification-rules.ts";
@@ -15,6 +16,8 @@ import { Target, type TargetOptions } from "./target.ts";
 
 /** The limit for each target. Further notifications are dropped. */
 const PENDING_MAX = 5_000;
+/** A target that does not answer must leave a stopping gateway the time to write its logs. */
+const FLUSH_MS = 2_000;
 
 interface Receiver {
   readonly target: Target;
@@ -54,9 +57,9 @@ export class ReadNotifier {
     }
   }
 
-  /** Waits for the pending notifications. */
+  /** Waits a moment for the pending notifications. */
   async flush(): Promise<void> {
-    await Promise.all(this.#receivers.flatMap(({ pending }) => [...pending]));
+    await withTimeout(this.#runtime.timers, FLUSH_MS, Promise.all(this.#receivers.flatMap(({ pending }) => [...pending])));
   }
 
   close(): void {

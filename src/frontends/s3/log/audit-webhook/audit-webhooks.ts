@@ -61,11 +61,11 @@ export class AuditWebhooks {
     if (gateway > 1) this.#changed();
   }
 
-  /** Never rejects. */
-  async stop(): Promise<void> {
+  /** `withinMs` shortens the time for sending. Never rejects. */
+  async stop(withinMs?: number): Promise<void> {
     this.#isStopping = true;
     this.#cancelNews?.();
-    await Promise.all(this.#deliveries.map(({ delivery }) => delivery.stop()));
+    await Promise.all(this.#deliveries.map(({ delivery }) => delivery.stop(withinMs)));
     this.#stopListening();
   }
 

@@ -94,13 +94,13 @@ export class Delivery {
   }
 
   /** Delivers what waits, for a limited time. The rest goes into the spool, or is dropped. Never rejects. */
-  async stop(): Promise<void> {
+  async stop(withinMs: number = STOP.waitMs): Promise<void> {
     const { runtime, spool } = this.#parts;
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#stop = { pauses: 0, done: resolve };
     this.#cancelCheck?.();
     this.#resume();
-    await withTimeout(runtime.timers, STOP.waitMs, promise);
+    await withTimeout(runtime.timers, Math.min(withinMs, STOP.waitMs), promise);
     this.#abort.abort();
     await Promise.all([...this.#posts, this.#spooling]);
     if (spool !== undefined) await withTimeout(runtime.timers, STOP.waitMs, this.#saveQueue(spool).catch(this.#spoolFailed));
