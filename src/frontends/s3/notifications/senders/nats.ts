@@ -17,6 +17,8 @@ export interface NatsSettings {
 }
 
 const PORT = 4222;
+/** The library waits this long even if the connection ends before the greeting, as behind a proxy whose server is down. */
+const CONNECT_MS = 10_000;
 /** Words between dots, none of which is a wildcard. */
 const SUBJECT = /^(?![*>](?:\.|$))[^\s.]+(?:\.(?![*>](?:\.|$))[^\s.]+)*$/;
 /** JetStream's error code for a message above the stream's `max_msg_size`. */
@@ -70,7 +72,7 @@ export const NATS: TargetKind<NatsSettings> = {
       ...login,
       ...(credentialsFile !== undefined && { authenticator: credsAuthenticator(await readFile(credentialsFile)) }),
       tls,
-      timeout: context.timeoutMs,
+      timeout: Math.min(context.timeoutMs, CONNECT_MS),
       reconnect: false,
       ignoreClusterUpdates: true,
       // The library's own lookup would pass over /etc/hosts and the search domains.
