@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { webhookFindings } from "../../../src/core/doctor/webhooks.ts";
+import { Lease } from "../../../src/frontends/buckets/lease.ts";
 import { webhookRefusals } from "../../../src/frontends/doctor/webhook-refusals.ts";
 import { rulesIn } from "../../../src/frontends/s3/gateway/notification-rules.ts";
 import { Notifier } from "../../../src/frontends/s3/notifications/notifier.ts";
@@ -83,6 +84,25 @@ test("a notifier follows the first rule of a bucket without waiting for its next
   expect(told.mock.calls).toEqual([["films"], ["films"]]);
   await s3.send("PUT", "/films/a", "1");
   await until(() => queue.keys.includes("films/a"));
+});
+
+test("a gateway that gives up the lease drops its connection first, so no old event can follow those of the next", async () => {
+  queue.state = "hanging";
+  await s3.send("PUT", "/photos/held", "1");
+  await until(() => queue.held === 1);
+  const openAtRelease: number[] = [];
+  const { release } = Lease.prototype;
+  using _ = spyOn(Lease.prototype, "release").mockImplementation(async function (progress) {
+    await Bun.sleep(0);
+    // The webhook's lease is released, too, but it has nothing waiting.
+    if (progress.places?.photos.waitingSinceMs !== undefined) openAtRelease.push(queue.open);
+    await release.call(this, progress);
+  });
+  await s3.gateway.drain();
+  queue.state = "up";
+  s3.gateway = await s3.serve();
+  expect(openAtRelease).toEqual([0]);
+  await until(() => queue.keys.includes("photos/held"));
 });
 
 test.if(LONG)("the doctor says why a queue refuses an object, and other objects are sent meanwhile", async () => {

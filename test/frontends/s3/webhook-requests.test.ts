@@ -31,6 +31,7 @@ function webhookAt(url: string, timeoutMs?: number) {
   );
   return {
     runtime,
+    webhook,
     notify: () =>
       webhook.notify({ body: "event" }).then(
         (refusal) => refusal?.status,
@@ -87,6 +88,27 @@ test("the status 200 counts, even if the body after it is cut off", async () => 
     response.writeHead(200, { "content-length": 100 }).write("ok", () => setTimeout(() => response.destroy(), 20)),
   );
   expect(await webhookAt(site.url).notify()).toBeUndefined();
+});
+
+test("an error does not show the path of the URL, which is often a secret", async () => {
+  using site = await receiver(({ socket }) => socket.end("this is not HTTP\r\n\r\n"));
+  const error = await webhookAt(`${site.url}/hidden?token=hidden`).notify();
+  expect(error).toContain("is unavailable");
+  expect(error).not.toContain("hidden");
+});
+
+test("a disconnect ends the requests that are under way, and later ones are sent", async () => {
+  using site = await receiver();
+  const { webhook, notify } = webhookAt(site.url);
+  const old = notify();
+  await until(() => site.held.length === 1);
+  webhook.disconnect();
+  expect(await old).toContain("is unavailable");
+  await until(() => site.held[0].destroyed);
+  const later = notify();
+  await until(() => site.held.length === 2);
+  site.held[1].end();
+  expect(await later).toBeUndefined();
 });
 
 test("after timeouts, a receiver gets one notification at a time, and more again when it is quick", async () => {

@@ -84,6 +84,8 @@ export class Notifier {
       }
       this.#buckets = undefined;
       await buckets.end();
+      // The next holder of the lease sends newer events, which an old one must not overwrite.
+      this.target.disconnect();
     };
     await this.#lease.whileHeld(work, () => buckets.cursors);
   }

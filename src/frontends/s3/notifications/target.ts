@@ -109,7 +109,14 @@ export class Target {
       const pace: Pace = tookMs < this.#timeoutMs * QUICK_SHARE ? "quick" : "slow";
       this.#window.leave(late.signal.aborted && outcome === "failed" ? "timed out" : pace);
       this.times[outcome].observe(tookMs);
+      // A `fetch` outlives its connection, and must not arrive after a newer message.
+      if (outcome === "failed") late.abort();
     }
+  }
+
+  /** Drops the connection, with the messages that still wait in it. A later message opens a new one. */
+  disconnect(): void {
+    this.#connection?.close(new Error("this gateway does not notify it any more"));
   }
 
   /** Drops the connection. Pending and later messages fail. */

@@ -98,7 +98,8 @@ export interface Sender {
    * High rates come from concurrent calls, which a sender may pipeline, or combine with `batched` (batches.ts). The caller never
    * has two changes of one object pending, so pending calls may finish in any order. Only events of reads may share an object.
    *
-   * `signal` is aborted at the timeout. A sender may ignore it, because the caller stops waiting, and closes the sender.
+   * `signal` is aborted at the timeout, and when the caller gives up. A sender may ignore it, because the caller stops waiting,
+   * and closes the sender.
    */
   send(message: Message, signal: AbortSignal): Promise<Refusal | undefined>;
 
