@@ -173,8 +173,9 @@ test("a spool returns its own lines in the order of their files, and leaves othe
   const directory = newDir();
   let nowMs = 9;
   writeFileSync(join(directory, "other.http.log"), "{}\n");
-  await lineSpool(directory, "other", () => 1).add(["x\n"]);
-  const spool = lineSpool(directory, "_", () => nowMs++);
+  const { random } = realRuntime("quiet");
+  await lineSpool(directory, "other", () => 1, random).add(["x\n"]);
+  const spool = lineSpool(directory, "_", () => nowMs++, random);
   await spool.add(["a\n", "b\n"]);
   await spool.add(["c\n"]);
   expect(await spool.count()).toBe(3);

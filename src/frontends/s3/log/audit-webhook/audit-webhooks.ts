@@ -51,7 +51,8 @@ export class AuditWebhooks {
     const common = { runtime, readsSpool: gateway === 1, onChange: () => this.#changed() };
     this.#deliveries = webhooks.map((options) => {
       const { name, queueDirectory } = options;
-      const spool = queueDirectory === undefined ? undefined : lineSpool(queueDirectory, name, () => runtime.clock.wallMs());
+      const spool =
+        queueDirectory === undefined ? undefined : lineSpool(queueDirectory, name, () => runtime.clock.wallMs(), runtime.random);
       return { name, delivery: new Delivery({ ...common, options, spool, post: postTo(options, runtime) }), told: 0 };
     });
     this.#stopListening = requestLog.listen((details) => {

@@ -3,9 +3,9 @@
  * may add files while one reads them. Files with other names are left alone.
  */
 
-import { randomBytes } from "node:crypto";
 import { mkdir, open, readdir, readFile, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
+import type { Random } from "../../../../core/ports.ts";
 
 export interface SpooledLines {
   /** Each ends with a line feed. */
@@ -27,7 +27,7 @@ export interface LineSpool {
 const FILE_NAME = /^qdfs\.([\w-]+)\.\d{13,}\.[\da-f]+\.(\d+)\.ndjson$/;
 
 /** `name` keeps the queues apart that share a directory. All methods throw the errors of the file system. */
-export function lineSpool(directory: string, name: string, nowMs: () => number): LineSpool {
+export function lineSpool(directory: string, name: string, nowMs: () => number, random: Random): LineSpool {
   const files = async (): Promise<{ readonly path: string; readonly count: number }[]> => {
     await mkdir(directory, { recursive: true, mode: 0o700 });
     return (await readdir(directory)).sort().flatMap((file) => {
@@ -41,7 +41,7 @@ export function lineSpool(directory: string, name: string, nowMs: () => number):
     count: async () => (await files()).reduce((sum, { count }) => sum + count, 0),
     async add(lines) {
       const time = Math.floor(nowMs()).toString().padStart(13, "0");
-      const path = join(directory, `qdfs.${name}.${time}.${randomBytes(6).toString("hex")}.${lines.length}.ndjson`);
+      const path = join(directory, `qdfs.${name}.${time}.${random.hex(12)}.${lines.length}.ndjson`);
       try {
         await using file = await open(`${path}.new`, "wx", 0o600);
         await file.writeFile(lines.join(""));
