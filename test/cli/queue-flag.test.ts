@@ -13,6 +13,9 @@ test.each([
   ["a=mqtt://me:hidden@broker/events", "QDFS_QUEUE_SECRET_A"],
   ["a=mqtt://me@broker/events?password=hidden", "QDFS_QUEUE_SECRET_A"],
   ["a=mqtt://broker?qos=3&colour=hidden", "topic must be set; qos must be one of 1, 0, 2; colour is not a setting of mqtt"],
+  ["a=mqtt://broker/events/#hidden", "Write it as %23"],
+  ["a=kafka://broker/events?client_tls_cert=package.json&client_tls_key=package.json", "tls must be on"],
+  ["a=amqp://broker?exchange=a&cacertfile=package.json", "cacertfile needs the scheme amqps"],
   ["a=http://me:hidden@broker/events", "--queue takes NAME=URL"],
   ["mqtt://broker/events?password=hidden", "--queue takes NAME=URL"],
 ])("--queue %s is refused, and no value is shown", (text, why) => {

@@ -124,6 +124,8 @@ function targetOf(flag: TargetFlag, text: string, env: Environment): TargetOptio
     const shown = JSON.stringify(redactedUrl(text));
     throw new QdfsError("BAD_USAGE", `${flag.name} takes NAME=URL, as in ${flag.example}, not ${shown}. ${rules}`);
   }
+  if (kind !== WEBHOOK && address.includes("#"))
+    throw new QdfsError("BAD_USAGE", `${flag.name} ${name}: a "#" would end the URL. Write it as %23`);
   const variable = secretVariableOf(flag, name);
   // The query of a webhook's URL belongs to the web server. Each parameter of a queue's URL is a setting.
   const parameters = new Map(kind === WEBHOOK ? [] : [...url.searchParams].map(([key, value]) => [key.toUpperCase(), value]));

@@ -95,6 +95,7 @@ function connectionOf(reader: SettingReader): Pick<AmqpSettings, "server" | "mec
   const [caFile, certFile, keyFile] = ["CACERTFILE", "CERTFILE", "KEYFILE"].map((setting) => {
     if (parameter(setting) === "") return undefined;
     if (!existsSync(parameter(setting))) refuse(setting, "names no file");
+    if (isValid && url.protocol !== "amqps:") refuse(setting, "needs the scheme amqps, because amqp is not encrypted");
     return resolve(parameter(setting));
   });
   if ((certFile === undefined) !== (keyFile === undefined))

@@ -101,6 +101,7 @@ function tlsOf(reader: SettingReader): KafkaSettings["tls"] {
   const [certFile, keyFile] = [reader.path("CLIENT_TLS_CERT"), reader.path("CLIENT_TLS_KEY")];
   if (certFile !== undefined && keyFile === undefined) reader.refuse("CLIENT_TLS_KEY", "must be set for a client certificate");
   if (keyFile !== undefined && certFile === undefined) reader.refuse("CLIENT_TLS_CERT", "must be set for a client's key");
+  if (certFile && keyFile && !reader.isOn("TLS")) reader.refuse("TLS", "must be on for a client certificate");
   return reader.isOn("TLS") ? { skipsVerify, certFile, keyFile } : undefined;
 }
 
