@@ -101,6 +101,31 @@ test("a stored target is an obstacle until all its variables are set, or it is t
   for (const env of ways) expect((await dryRun(root, env)).exit).toBe(0);
 });
 
+test.each([
+  [{ QDFS_QUEUE: "jobs=mqtt://127.0.0.1:1/events?colour=red" }, "colour is not a setting"],
+  [{ QDFS_AUDIT_WEBHOOK_TOKEN: "token" }, "needs --audit-webhook"],
+  [{ QDFS_ENCRYPTION: "true" }, "Did you mean QDFS_ENCRYPT?"],
+  [{ QDFS_CONFIG: "/nowhere/qdfs.toml" }, "/nowhere/qdfs.toml"],
+])("the dry run fails as the start does with %j", async (env, why) => {
+  const root = volumeWith();
+  for (const { exit, output } of [await dryRun(root, env), await start(root, env)])
+    expect([exit === 0, output]).toEqual([false, expect.stringContaining(why)]);
+});
+
+test("the dry run knows the targets and origins that our own variables define", async () => {
+  const root = volumeWith({ "notify_webhook:hook": HOOK, api: { cors_allow_origin: "https://a.test" } });
+  expect((await dryRun(root, { QDFS_WEBHOOK: "hook=http://127.0.0.1:1/", QDFS_CORS_ORIGIN: "https://a.test" })).exit).toBe(0);
+});
+
+test("a refused start also names a bad flag for a target, and a bad audit variable only once", async () => {
+  const env = { MINIO_WORM: "on", QDFS_QUEUE: "jobs=mqtt://127.0.0.1:1/" };
+  for (const run of [dryRun, start]) {
+    expect((await run(volumeWith(), env)).output).toMatch(/MINIO_WORM.*topic must be set/s);
+    const { output } = await run(volumeWith(), { MINIO_AUDIT_WEBHOOK_ENABLE: "on" });
+    expect(output.match(/MINIO_AUDIT_WEBHOOK_ENDPOINT/g)).toHaveLength(1);
+  }
+});
+
 test("a refused start does not ask for what its flags define or leave out", async () => {
   const root = volumeWith({ "notify_webhook:hook": HOOK, api: { cors_allow_origin: "https://a.test" } });
   const said = async (...flags: string[]) => (await start(root, { MINIO_WORM: "on" }, ...flags)).output;

@@ -6,7 +6,7 @@ import { QdfsError } from "../../core/base/errors.ts";
 import { processMemoryBytes } from "../../core/base/memory/memory-budget.ts";
 import { typedOrigin } from "../../core/base/web-address.ts";
 import type { S3Options } from "../../frontends/s3/serve.ts";
-import { secretOfVariable } from "../../host/local/small-file.ts";
+import { type Environment, secretOfVariable } from "../../host/local/small-file.ts";
 import { accessLogOf, accessLogOptions } from "../flags/access-log-flags.ts";
 import { gatewaysOption } from "../flags/gateways-flag.ts";
 import { memoryOption } from "../flags/memory-flag.ts";
@@ -91,24 +91,27 @@ export type GatewaySettings = Pick<
 >;
 
 /** @throws QdfsError BAD_USAGE */
-export function gatewaySettingsOf({
-  region,
-  domain,
-  tlsCert,
-  tlsKey,
-  corsOrigin = [],
-  trustedProxy = [],
-  webhook,
-  queue,
-  oidc,
-  ldap,
-  publicMetrics,
-  accessLog,
-  accessLogSize,
-  auditWebhook,
-  noZeroCopy,
-  serverDefaults = false,
-}: GatewayFlags): GatewaySettings {
+export function gatewaySettingsOf(
+  {
+    region,
+    domain,
+    tlsCert,
+    tlsKey,
+    corsOrigin = [],
+    trustedProxy = [],
+    webhook,
+    queue,
+    oidc,
+    ldap,
+    publicMetrics,
+    accessLog,
+    accessLogSize,
+    auditWebhook,
+    noZeroCopy,
+    serverDefaults = false,
+  }: GatewayFlags,
+  env: Environment = process.env,
+): GatewaySettings {
   if ((tlsCert === undefined) !== (tlsKey === undefined))
     throw new QdfsError("BAD_USAGE", "--tls-cert and --tls-key must be used together");
   return {
@@ -119,13 +122,13 @@ export function gatewaySettingsOf({
     corsOrigins: corsOrigin.flatMap((text) => text.split(",")).map((text) => parseOrigin(text, "--cors-origin")),
     guessesFormTypes: serverDefaults,
     trustedProxies: trustedProxy.flatMap((text) => text.split(",")).map(parseProxies),
-    targets: targetsOf({ webhook, queue }),
+    targets: targetsOf({ webhook, queue }, env),
     providers: oidc === undefined ? [] : providersInFile(oidc),
     ldap: ldap === undefined ? undefined : ldapInFile(ldap),
     accessLog: accessLogOf({ accessLog, accessLogSize }),
-    auditWebhooks: auditWebhooksOf(auditWebhook, process.env),
+    auditWebhooks: auditWebhooksOf(auditWebhook, env),
     noZeroCopy,
-    metricsAccess: { isPublic: publicMetrics, token: metricsToken() },
+    metricsAccess: { isPublic: publicMetrics, token: metricsToken(env) },
   };
 }
 
@@ -140,8 +143,8 @@ export function groupOptionsOf(count: number, { quiet, verbose, logFormat, noRes
 }
 
 /** @throws QdfsError BAD_USAGE, LOCAL_FILE */
-function metricsToken(): string | undefined {
-  const token = secretOfVariable("QDFS_METRICS_TOKEN")?.trim();
+function metricsToken(env: Environment): string | undefined {
+  const token = secretOfVariable("QDFS_METRICS_TOKEN", env)?.trim();
   if (token === undefined || /^[!-~]{8,}$/.test(token)) return token;
   throw new QdfsError("BAD_USAGE", "QDFS_METRICS_TOKEN must have at least 8 ASCII characters, and no spaces");
 }

@@ -4,7 +4,7 @@ import { homeDirectory } from "../../core/base/home.ts";
 import type { AccessKey } from "../../frontends/iam/keys/open-keys.ts";
 import type { Environment } from "../../host/local/small-file.ts";
 import type { ServerSetup } from "../../host/minio/server-setup.ts";
-import { parseOrigin } from "./gateway-command.ts";
+import { type GatewayFlags, type GatewaySettings, gatewaySettingsOf, parseOrigin } from "./gateway-command.ts";
 import { type CertificateFlags, type Certificates, findCertificates } from "./minio-certs.ts";
 import { attempt, formatProblem, type OnProblem } from "./minio-problems.ts";
 import { chooseListenAddress, type ListenAddress, type MinioSettings, minioSettingsOf } from "./minio-settings.ts";
@@ -48,6 +48,31 @@ export function checkMinioVariables(flags: OverridingFlags, env: Environment): M
     attempt(onProblem, () => parseOrigin(origin, "MINIO_API_CORS_ALLOW_ORIGIN"));
   attempt(onProblem, () => distinctProviders(minio.providers));
   return { problems: [...problems.values()], minio, s3, page, certificates, key };
+}
+
+/** Adds the problem of qdfs's own settings for the gateway, such as --queue, and returns those settings if they have none. */
+export function checkGatewayFlags(
+  flags: GatewayFlags,
+  env: Environment,
+  known: readonly QdfsError[],
+): { readonly own: GatewaySettings | undefined; readonly problems: readonly QdfsError[] } {
+  const problems = [...known];
+  // The gateway reads MinIO's audit variables again.
+  const add: OnProblem = (problem) =>
+    void (known.some(({ message }) => problem.message.includes(message)) || problems.push(problem));
+  return { own: attempt(add, () => gatewaySettingsOf(flags, env)), problems };
+}
+
+/** The targets, providers and directory of both MinIO's variables and qdfs's own settings. */
+export function servicesOf(
+  minio: MinioSettings,
+  own: GatewaySettings | undefined,
+): Pick<ServerSetup, "targets" | "providers" | "ldap"> {
+  return {
+    targets: [...minio.targets, ...(own?.targets ?? [])],
+    providers: [...minio.providers, ...(own?.providers ?? [])],
+    ldap: own?.ldap ?? minio.ldap,
+  };
 }
 
 /** What the check of MinIO's stored settings must know about the variables. A flag counts as the variable that it replaces. */

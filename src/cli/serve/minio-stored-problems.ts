@@ -9,7 +9,7 @@ import type { ServerSetup } from "../../host/minio/server-setup.ts";
 import { openMinioDrives, readMoveRecords } from "../../host/minio/volume.ts";
 import { formatObstacle } from "../output/migration-report.ts";
 import { type GatewayFlags, gatewaySettingsOf } from "./gateway-command.ts";
-import { setupOf } from "./minio-check.ts";
+import { servicesOf, setupOf } from "./minio-check.ts";
 import { attempt } from "./minio-problems.ts";
 import { isDirectoryList, type MinioSettings } from "./minio-settings.ts";
 
@@ -20,12 +20,7 @@ export async function findStoredProblems(
   minio: MinioSettings,
 ): Promise<readonly QdfsError[]> {
   const own = attempt(ignoreFailure, () => gatewaySettingsOf(flags));
-  const setup: ServerSetup = {
-    ...setupOf(flags, process.env),
-    targets: [...minio.targets, ...(own?.targets ?? [])],
-    providers: [...minio.providers, ...(own?.providers ?? [])],
-    ldap: own?.ldap ?? minio.ldap,
-  };
+  const setup: ServerSetup = { ...setupOf(flags, process.env), ...servicesOf(minio, own) };
   const { parseMachineList } = await import("../../host/supervisor/machines/machine-list.ts");
   const problems: QdfsError[] = [];
   try {

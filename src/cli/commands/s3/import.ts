@@ -194,6 +194,7 @@ export class ImportCommand extends WriteCommand {
     const drives = findDrives([this.url, ...this.rest]);
     const options = {
       drives,
+      verbs: this.context.verbs,
       leavesOut: this.leaveOut,
       overwrites: this.overwrites,
       acceptsWiderAccess: this.acceptsWiderAccess,

@@ -20,7 +20,7 @@ import {
 } from "../../flags/prepare-flags.ts";
 import { retentionFlagsOfMove } from "../../flags/retention-flags.ts";
 import type { Output } from "../../output/output.ts";
-import { checkMinioVariables } from "../../serve/minio-check.ts";
+import { checkGatewayFlags, checkMinioVariables } from "../../serve/minio-check.ts";
 import { encryptionOfDirectory, warnAboutEncryption } from "../../serve/minio-encryption.ts";
 import { refusalOf } from "../../serve/minio-problems.ts";
 import { bucketDirectories, isDirectoryList, type MinioSettings } from "../../serve/minio-settings.ts";
@@ -155,7 +155,11 @@ export class MinioServerCommand extends UpCommand {
     const isPortChosen = this.port === AUTO_PORT;
     if (isPortChosen) this.port = String(DEFAULTS.supernode.port);
     const { problems, minio, s3, page, certificates, key } = checkMinioVariables(this, process.env);
-    if (problems.length > 0) throw refusalOf([...problems, ...(await this.storedProblems(minio, output))]);
+    if (problems.length > 0)
+      throw refusalOf([
+        ...checkGatewayFlags(this, process.env, problems).problems,
+        ...(await this.storedProblems(minio, output)),
+      ]);
     const volumes = await this.volumesOf(minio, output);
     const { certificate, authoritiesDir, notices: tlsNotices } = certificates;
     const notices = [...minio.notices, ...tlsNotices, ...(key ? [] : [NO_DEFAULT_KEY])];
