@@ -23,6 +23,7 @@ import { LOW_DISK_GUARD_BUGS } from "./planted-low-disk-bugs.ts";
 import { MIGRATION_GUARD_BUGS } from "./planted-migration-bugs.ts";
 import { MINIO_UNIT_TEST_BUGS } from "./planted-minio-bugs.ts";
 import { MIRROR_UNIT_TEST_BUGS } from "./planted-mirror-bugs.ts";
+import { NOTIFICATION_BUGS } from "./planted-notification-bugs.ts";
 import { OUTAGE_BUGS } from "./planted-outage-bugs.ts";
 import { PAST_UNIT_TEST_BUGS } from "./planted-past-bugs.ts";
 import { PREPARE_UNIT_TEST_BUGS } from "./planted-prepare-bugs.ts";
@@ -601,6 +602,7 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...PREPARE_UNIT_TEST_BUGS,
   ...ADVICE_BUGS,
   ...AUDIT_WEBHOOK_BUGS,
+  ...NOTIFICATION_BUGS,
   ...TAKEOVER_BUGS,
   ...PROTECTION_BUGS,
   ...UPKEEP_BUGS,

@@ -5,6 +5,7 @@ import { webhookFindings } from "../../../src/core/doctor/webhooks.ts";
 import { Lease } from "../../../src/frontends/buckets/lease.ts";
 import { webhookRefusals } from "../../../src/frontends/doctor/webhook-refusals.ts";
 import { rulesIn } from "../../../src/frontends/s3/gateway/notification-rules.ts";
+import { readLease } from "../../../src/frontends/s3/notifications/lease.ts";
 import { Notifier } from "../../../src/frontends/s3/notifications/notifier.ts";
 import { KINDS } from "../../../src/frontends/s3/notifications/senders/kinds.ts";
 import { parseXml } from "../../../src/frontends/s3-protocol/parse-xml.ts";
@@ -50,6 +51,7 @@ test("a queue that is down delays no webhook, and gets its events in order after
   await s3.send("DELETE", "/photos/a%20b");
   await until(() => receiver.told.length === 2 && queue.attempts.length > 0);
   await s3.gateway.drain();
+  expect((await readLease(s3.client, "my-app:fake")).places.photos.waitingSinceMs).toBeNumber();
   queue.state = "up";
   s3.gateway = await s3.serve();
   await s3.send("PUT", "/photos/c", "2");

@@ -1,5 +1,5 @@
 /** One webhook and a receiver that redirects, is slow, or answers in an odd way. */
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
 import { webhookTimeoutMs } from "../../../src/cli/flags/target-flags.ts";
@@ -100,10 +100,12 @@ test("an error does not show the path of the URL, which is often a secret", asyn
 test("a disconnect ends the requests that are under way, and later ones are sent", async () => {
   using site = await receiver();
   const { webhook, notify } = webhookAt(site.url);
+  using fetched = spyOn(globalThis, "fetch");
   const old = notify();
   await until(() => site.held.length === 1);
   webhook.disconnect();
   expect(await old).toContain("is unavailable");
+  expect(fetched.mock.calls[0][1].signal.aborted).toBe(true);
   await until(() => site.held[0].destroyed);
   const later = notify();
   await until(() => site.held.length === 2);
