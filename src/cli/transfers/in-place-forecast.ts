@@ -8,6 +8,8 @@ import { formatRoundSize, formatSize } from "../../core/base/units.ts";
 import { formatCode } from "../../core/cluster/capacity/storage.ts";
 import { thinBytesMin, thinPiecesOf } from "../../core/cluster/capacity/thin-rows.ts";
 import { formatQuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
+import { estimateShares } from "../../host/minio/compressed-sizes.ts";
+import { adviseCompression } from "../../host/minio/compression-setting.ts";
 import { type Downtime, describeDowntime, estimateDowntime } from "../../host/minio/downtime.ts";
 import { readInventory } from "../../host/minio/inventory.ts";
 import { describeSetAside, measureTree } from "../../host/minio/leftovers.ts";
@@ -24,6 +26,8 @@ export interface InPlaceForecast {
   readonly fitsToPrepare: boolean;
   readonly replicas: number;
   readonly storage: string;
+  /** What compression saves in one copy. Absent if it is off. */
+  readonly savedBytes?: number;
   readonly fileSystems: readonly FileSystemRoom[];
   readonly downtime: Downtime;
 }
@@ -45,12 +49,17 @@ export async function forecastInPlace(output: Output, parts: SurveyParts, scan: 
   const matching = matchMinio(minio, count);
   const { quorum, code } = matching;
   const replicas = quorum.n;
-  const empty = newCluster(quorum, runtime.random);
+  const founded = newCluster(quorum, runtime.random);
+  const compress = survey.compress === true;
+  const empty = { ...founded, policy: { ...founded.policy, compress } };
   const room = new PlannedRoom(empty, code, await measureDrives(output, parts), drives.missing);
+  const sharesOf = await estimateShares(parts, survey, room.map);
   for (const { range } of survey.buckets)
-    for await (const [, , , details] of readInventory(inventory, range)) {
+    for await (const item of readInventory(inventory, range)) {
       await pace.next();
-      for (const sizeBytes of details?.versionBytes ?? []) room.estimate.addVersions(sizeBytes);
+      const [[, , , details], shares] = [item, sharesOf(item)];
+      for (const [index, sizeBytes] of details?.versionBytes.entries() ?? [])
+        room.estimate.addVersions(sizeBytes, 1, shares[index]);
     }
   const fileSystems = room.fileSystems(statSync(inventory).size);
   const preparableBytes = await countPreparableBytes(parts, survey, room.map);
@@ -60,9 +69,12 @@ export async function forecastInPlace(output: Output, parts: SurveyParts, scan: 
     fitsToPrepare: fileSystems.every(({ neededToPrepareBytes, freeBytes }) => neededToPrepareBytes <= freeBytes),
     replicas,
     storage: formatCode(code),
+    ...(compress && { savedBytes: Math.floor(room.estimate.savedBytes) }),
     fileSystems,
     downtime: estimateDowntime(workload),
   };
+  if (compress) output.text(`compression is on, and saves about ${formatSize(forecast.savedBytes ?? 0)} in each copy`);
+  else if (survey.hasCompressedObjects) output.text(adviseCompression(parts.canEncrypt === true));
   if (count > 1) {
     const small = thinPiecesOf(room.map) > 1 ? `those below ${formatRoundSize(thinBytesMin(room.map.policy))}` : "small ones";
     output.text(

@@ -1,5 +1,6 @@
 /** Translates MinIO's variables and stored settings for compression into the cluster's setting. */
 import { stripQuotes } from "../../core/base/text.ts";
+import { COMPRESS_COMMAND } from "../../core/cluster/capacity/compression.ts";
 import type { Environment } from "../local/small-file.ts";
 import { isSwitchedOff, type StoredSettings } from "./server-setup.ts";
 
@@ -30,4 +31,11 @@ export function minioCompressionOf(variables: Environment, isEncrypted: boolean,
     "MinIO's setting does not turn compression on, because this store is encrypted, and compressed sizes can reveal content. " +
     "To accept that, set MINIO_COMPRESSION_ALLOW_ENCRYPTION=on";
   return { compress: false, warning };
+}
+
+/** For a move that finds compressed objects, if the cluster does not compress. */
+export function adviseCompression(isEncrypted: boolean): string {
+  const allowance = isEncrypted ? " and MINIO_COMPRESSION_ALLOW_ENCRYPTION=on" : "";
+  const ways = `start the server with MINIO_COMPRESSION_ENABLE=on${allowance}, or run \`${COMPRESS_COMMAND} on\``;
+  return `MinIO's compressed objects take their full size, because compression is off in qdfs. To change that, ${ways}`;
 }

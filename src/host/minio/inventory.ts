@@ -16,7 +16,13 @@ const BUFFER_CHARACTERS = 256 * 1024;
 /** An object's files on one drive. They are stale if they hold a version that the other drives have outvoted. */
 const DriveCopy = v.object({ checksum: v.string(), partTimesMs: v.array(v.number()), isStale: v.boolean() });
 export type DriveCopy = v.InferOutput<typeof DriveCopy>;
-const Details = v.object({ versionBytes: v.array(v.number()), copies: v.array(DriveCopy), hasEveryVote: v.boolean() });
+const Details = v.object({
+  versionBytes: v.array(v.number()),
+  /** What MinIO has stored of each version that it has compressed, and 0 for the others. Absent if it has compressed none. */
+  compressedBytes: v.optional(v.array(v.number())),
+  copies: v.array(DriveCopy),
+  hasEveryVote: v.boolean(),
+});
 
 /**
  * The path in MinIO's directory, the checksum of `xl.meta`, and the modification time of each file of `partFilesOf`. An old
@@ -62,7 +68,11 @@ export function itemOf(path: string, object: VotedObject): Item {
   const timesOf = (files: StoredObject): number[] => partFilesOf(files).map(modifiedMs);
   const copies = object.copies.map((copy) => ({ checksum: copy.checksum, partTimesMs: timesOf(copy), isStale: copy.isStale }));
   const versionBytes = object.versions.map(({ content }) => content?.sizeBytes ?? 0);
-  return [path, object.checksum, timesOf(object), { versionBytes, copies, hasEveryVote: object.hasEveryVote }];
+  const compressedBytes = object.versions.map(({ content }) =>
+    content?.transform?.isCompressed ? content.transform.encodedBytes : 0,
+  );
+  const sizes = { versionBytes, ...(compressedBytes.some(Boolean) && { compressedBytes }) };
+  return [path, object.checksum, timesOf(object), { ...sizes, copies, hasEveryVote: object.hasEveryVote }];
 }
 
 export class InventoryWriter implements Disposable {

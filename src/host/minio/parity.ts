@@ -99,7 +99,7 @@ export function isSimilarSize(finalBytes: number, minioBytes: number): boolean {
 export function requireSimilarSize(finalBytes: number, minioBytes: number, flags: string): void {
   if (isSimilarSize(finalBytes, minioBytes)) return;
   const sizes = `the objects would take ${formatSize(finalBytes)} instead of MinIO's ${formatSize(minioBytes)}`;
-  const message = `${sizes}, because qdfs compresses nothing, and keeps full copies of tiny objects. Nothing was copied`;
+  const message = `${sizes}, because qdfs keeps full copies of tiny objects, and compresses only large ones, with --compress. Nothing was copied`;
   const hint = `to accept that, add ${flags}. A quorum with a smaller n needs less space, and survives fewer failed drives`;
   throw new QdfsError("WRONG_STATE", message, { hint, finalBytes, minioBytes });
 }

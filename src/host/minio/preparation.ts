@@ -36,6 +36,8 @@ export interface PreparationParts extends MoveParts {
   readonly prepared: PreparedContent;
   /** Undefined: there is no limit. */
   readonly bytesPerSec: number | undefined;
+  /** The move has founded the cluster, which therefore takes MinIO's setting for compression. */
+  readonly isInPlace?: boolean;
   /** What to do if the copy does not fit. */
   readonly roomHint: string;
   /** Makes the further checks of the move that is being prepared, before any content is stored. */
@@ -68,6 +70,7 @@ export async function prepareContent(parts: PreparationParts): Promise<Preparati
   };
   const move = new Move({ ...parts, onChanged, onObstacle });
   const survey = await move.survey();
+  if (parts.isInPlace) await move.adoptCompression(survey, client);
   const preparableBytes = await countPreparableBytes(parts, survey, client.map);
   const workload = { all: sumOf(survey.buckets), inFiles: survey.unverified, preparableBytes, drives: drives.roots.length };
   for (const line of describeDowntime(workload)) parts.output.notice(line);

@@ -7,7 +7,7 @@ import { nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
 import { formatSize } from "../../core/base/units.ts";
 import { inlineLimitOf } from "../../core/cluster/capacity/inline-limit.ts";
-import { codeFor } from "../../core/cluster/capacity/storage.ts";
+import { codeFor, diskBytesOfChunk } from "../../core/cluster/capacity/storage.ts";
 import { inlineBytesPerReplica } from "../../core/cluster/capacity/thin-rows.ts";
 import { fileSystemOf, totalSpaceOf } from "../../core/cluster/capacity/total-space.ts";
 import { replicasOf } from "../../core/cluster/map/map.ts";
@@ -35,6 +35,8 @@ export class SpaceEstimate {
   #shardBytes = 0;
   /** The copies of chunks that the DataNodes encode later. They stay beside the shards for a while. */
   #temporaryBytes = 0;
+  /** What compression saves in one copy. */
+  savedBytes = 0;
   #versions = 0;
   #chunks = 0;
   /** The sums of the squared sizes of one copy, and of one shard, of each chunk. */
@@ -52,8 +54,8 @@ export class SpaceEstimate {
     return Math.ceil(this.#copyBytes + this.#shardBytes + this.#temporaryBytes);
   }
 
-  /** `count` may be a fraction. */
-  addVersions(sizeBytes: number, count = 1): void {
+  /** `count` may be a fraction. `share` is what compression leaves of a chunk. */
+  addVersions(sizeBytes: number, count = 1, share = 1): void {
     const { n, chunkSizeBytes } = this.#map.policy;
     this.#versions += count;
     this.#copyBytes += count * n * VERSION_OVERHEAD_BYTES;
@@ -63,11 +65,15 @@ export class SpaceEstimate {
       return;
     }
     const chunkBytes = chunkSizeFor(sizeBytes, chunkSizeBytes);
-    this.#addChunks(chunkBytes, count * Math.floor(sizeBytes / chunkBytes));
-    if (sizeBytes % chunkBytes > 0) this.#addChunks(sizeBytes % chunkBytes, count);
+    this.#addChunks(chunkBytes, count * Math.floor(sizeBytes / chunkBytes), share);
+    if (sizeBytes % chunkBytes > 0) this.#addChunks(sizeBytes % chunkBytes, count, share);
   }
 
-  #addChunks(sizeBytes: number, count: number): void {
+  #addChunks(plainBytes: number, count: number, share: number): void {
+    // A chunk that would shrink below the minimum of the erasure code can stay plain.
+    const isSmaller = share < 1 && diskBytesOfChunk(this.#map, share * plainBytes) < diskBytesOfChunk(this.#map, plainBytes);
+    const sizeBytes = isSmaller ? share * plainBytes : plainBytes;
+    this.savedBytes += count * (plainBytes - sizeBytes);
     const code = codeFor(this.#map, sizeBytes);
     this.#chunks += count;
     if (code !== undefined) {

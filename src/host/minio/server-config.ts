@@ -49,6 +49,7 @@ export interface StoredSetup {
   readonly usesLdap?: boolean | undefined;
   readonly region?: string | undefined;
   readonly queueDirs?: readonly string[];
+  readonly compression?: StoredSettings | undefined;
 }
 
 /** Undefined: MinIO has stored no settings. @throws QdfsError WRONG_STATE, LOCAL_FILE */
@@ -88,7 +89,8 @@ export function checkServerConfig(bytes: Buffer, onObstacle: OnObstacle, setup: 
   }
   const stored = (subsystem: string, key: string) => all.find(({ name }) => name === subsystem)?.settings.get(key) || undefined;
   const region = stored("site", "region") ?? stored("region", "name");
-  return { arePoliciesInForce, usesLdap, region, queueDirs: queueDirs.filter(Boolean) };
+  const compression = all.find(({ name }) => name === "compression")?.settings;
+  return { arePoliciesInForce, usesLdap, region, compression, queueDirs: queueDirs.filter(Boolean) };
 }
 
 /** What changes without being an obstacle. */

@@ -11,6 +11,7 @@ import type { Users } from "../../frontends/iam/users/model.ts";
 import { uncarriedSettings } from "../../frontends/s3/import/settings.ts";
 import { asLocalFailure } from "../local/local-failure.ts";
 import { type BucketRecord, parseBucketRecord } from "./bucket-record.ts";
+import { minioCompressionOf } from "./compression-setting.ts";
 import { requirePartFiles } from "./content.ts";
 import { bucketRecordPath, Fingerprint, lastRunOf, SERVER_CONFIG } from "./directory.ts";
 import type { Drives } from "./drives.ts";
@@ -75,6 +76,9 @@ export interface Survey {
   readonly unfinishedUploads: number;
   readonly strayFiles: number;
   readonly hasEncryptedObjects: boolean;
+  readonly hasCompressedObjects: boolean;
+  /** Whether MinIO's variables or stored settings ask for compression. Undefined: they leave the cluster's setting as it is. */
+  readonly compress: boolean | undefined;
   /** The number of buckets, objects and records of which a stale drive has something that was deleted or replaced. */
   readonly remnants: number;
   readonly fingerprint: string;
@@ -97,6 +101,7 @@ class MetadataPass {
   readonly #unverified = { versions: 0, sizeBytes: 0 };
   #strayFiles = 0;
   #hasEncryptedObjects = false;
+  #hasCompressedObjects = false;
   #remnants = 0;
 
   constructor(parts: SurveyParts, inventory: InventoryWriter) {
@@ -131,6 +136,7 @@ class MetadataPass {
     this.#inventory.sync();
     let unfinishedUploads = 0;
     for (const { kind } of walkIfThere(drives, `${SYSTEM}/multipart`)) if (kind === "object") unfinishedUploads += 1;
+    const wanted = minioCompressionOf(this.#parts.variables ?? {}, this.#parts.canEncrypt === true, stored.compression);
     const counts = { unverified: this.#unverified, unfinishedUploads, strayFiles: this.#strayFiles, remnants: this.#remnants };
     return {
       buckets,
@@ -140,6 +146,8 @@ class MetadataPass {
       records: this.#records,
       ...counts,
       hasEncryptedObjects: this.#hasEncryptedObjects,
+      hasCompressedObjects: this.#hasCompressedObjects,
+      compress: wanted.warning === undefined ? wanted.compress : undefined,
       fingerprint,
       lastRunMs: ranMs,
     };
@@ -241,6 +249,7 @@ class MetadataPass {
         });
         if (object === undefined) continue;
         this.#hasEncryptedObjects ||= hasEncryptedVersion(object);
+        this.#hasCompressedObjects ||= object.versions.some(({ content }) => content?.transform?.isCompressed);
         this.#inventory.add(itemOf(found.path, object));
         this.#parts.onVoted?.(found.path, object);
         const [all, inFiles] = [amountOf(object), amountOf(object, isInFiles)];

@@ -316,6 +316,7 @@ export class MinioVolume {
       onVoted: (_, object) => {
         if (!isGone(object)) minioBytes += estimateMinioBytes(object);
       },
+      isInPlace: true,
       check: ({ estimate }) => hooks?.checkSize(estimate, minioBytes),
     });
     parts.progress.begin("waiting for the disks");
@@ -369,6 +370,7 @@ export class MinioVolume {
     move.requireNoObstacles();
     parts.progress.begin("checking the disks and their space");
     await hooks?.prepare(target.client, earlier !== undefined || this.#preparedDirectories !== undefined);
+    await move.adoptCompression(survey, target.client);
     await prepared?.reconcile("move");
     const estimate = await move.requireRoom(survey, target.client, this.#roomAdvice(shellCommand`qdfs import ${drives.roots}`));
     hooks?.checkSize(estimate, minioBytes);
