@@ -2,6 +2,7 @@ import { Command, Option } from "clipanion";
 import { type Exit, QdfsError } from "../../../core/base/errors.ts";
 import { oneLine } from "../../../core/base/text.ts";
 import { formatDuration, formatSize, isoTime, parseDuration, roundedMs } from "../../../core/base/units.ts";
+import { formatAuthor } from "../../../core/cluster/accounts.ts";
 import type { TraceFilter } from "../../../core/wire/generated/messages.ts";
 import type { TracedDetails } from "../../../frontends/s3/trace/feed.ts";
 import { ClientCommand } from "../../base/base-command.ts";
@@ -77,15 +78,16 @@ function printRequest(output: Output, details: TracedDetails): void {
   output.row(row, lines.map(oneLine).join("\n"));
 }
 
-function summaryOf(details: TracedDetails): string {
+export function summaryOf(details: TracedDetails): string {
   const { api, operation, bucket, key, user, accessKey, objectCount, reason } = details;
+  const withoutUser = accessKey === undefined ? "(anonymous)" : `the key ${accessKey}`;
   const parts = [
     isoTime(details.timeMs)?.slice(11),
     details.status,
     `${api === "s3" ? "" : `${api}:`}${operation || details.method}`,
     bucket ? `/${bucket}${key ? `/${key}` : ""}` : details.target,
     objectCount !== undefined && `(${objectCount} objects)`,
-    `by ${user ?? (accessKey === undefined ? "(anonymous)" : `the key ${accessKey}`)}`,
+    `by ${user === undefined ? withoutUser : formatAuthor(user)}`,
     `from ${details.client}`,
     `in ${formatDuration(details.durationMs)},`,
     `${formatSize(details.receivedBytes)} in, ${formatSize(details.sentBytes)} out`,
