@@ -32,7 +32,7 @@ describe("a watcher", () => {
     expect(clock.monotonicMs() - beganMs).toBeLessThan(WATCH_WAIT_MS + 100);
   });
 
-  test("hears of each single change within 50 ms, but of a stream of changes in large batches", async () => {
+  test("hears of each single change at once, and of a stream of changes in batches within a tenth of a second", async () => {
     const { cluster, ask, begin } = await start();
     const { clock, timers } = cluster.runtime;
     let position = begin;
@@ -40,18 +40,20 @@ describe("a watcher", () => {
       const putMs = clock.monotonicMs() + pauseMs;
       timers.after(pauseMs, () => cluster.accept([1, 2, 3], `/${at}`, ballot(5, 1), head(1)));
       const answer = await ask(position);
-      expect([shown(answer), clock.monotonicMs() - putMs < 50]).toEqual([[`/${at}@1`], true]);
+      expect([shown(answer), clock.monotonicMs() - putMs < 8]).toEqual([[`/${at}@1`], true]);
       position = answer.position;
     }
     for (let at = 0; at < 1_000; at += 1)
       timers.after(2 * at, () => cluster.accept([1, 2, 3], `/s/${at}`, ballot(5, 1), head(1)));
+    const beganMs = clock.monotonicMs();
     let answers = 0;
     for (let seen = 0; seen < 1_000; answers += 1) {
       const answer = await ask(position);
+      expect(clock.monotonicMs() - beganMs - 2 * seen).toBeLessThan(110);
       seen += answer.files.length;
       position = answer.position;
     }
-    expect(answers).toBeLessThan(12);
+    expect(answers).toBeLessThan(60);
   });
 
   test("never sees a version that was accepted and not chosen", async () => {

@@ -35,15 +35,11 @@ import { type HeadSummary, summarizeHead } from "../../core/wire/head-summary.ts
 import { FollowedLog } from "./followed-log.ts";
 import { PendingFile } from "./pending-file.ts";
 import { Revisions } from "./revisions.ts";
+import { watchedPauseMs } from "./watched-pause.ts";
 import { WholePast } from "./whole-past.ts";
 
-/** Pause between two commits of the catalogue while no listing waits. */
+/** Pause between two commits of the catalogue while no listing waits and nobody watches. */
 const CATALOGUE_COMMIT_MS = 400;
-/**
- * While somebody watches, a pause lasts only so long for each change that came before it. So a single change is passed on at
- * once, and with more than 100 changes a second the pauses grow to their usual length.
- */
-export const WATCHED_PAUSE_MS = 10;
 /** Changes of one DataNode that were read but not listed, about 300 bytes each. At this limit, reading its log pauses. */
 const PENDING_CHANGES_MAX = 32_768;
 /** Listed files whose ballot is cached, so that a late replica's report needs no look-up. About 200 bytes each. */
@@ -333,7 +329,7 @@ export class Catalogue {
       const atMs = Math.round(this.#runtime.clock.wallMs());
       this.#apply({ files, erased: erased.map((one) => ({ ...one, atMs })) });
       this.revisions.note([...files, ...erased]);
-      this.#watchedDueMs = this.#committedMs + WATCHED_PAUSE_MS * this.#ready.size;
+      this.#watchedDueMs = this.#committedMs + watchedPauseMs(this.#ready.size);
       this.#ready.clear();
       for (const { path, ballot } of [...listed, ...erased]) this.#settledThrough(path, ballot);
       this.#erased.clear();

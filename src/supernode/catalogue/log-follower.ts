@@ -2,7 +2,7 @@
  * Follows the change log of one DataNode: asks for the entries after the last one read, and passes the answers to the
  * catalogue. The node answers as soon as there is something new. While no listing waits, it is asked at most every
  * FOLLOW_PAUSE_MS, so that a loaded cluster sends a few large batches instead of many small ones. For a watcher, the pause
- * after a small batch is shorter.
+ * is shorter (watched-pause.ts).
  */
 
 import { exponentialMs } from "../../core/base/concurrency/backoff.ts";
@@ -15,7 +15,8 @@ import { CHANGES_MAX, CHANGES_WAIT_MS, QUORUM_TIMEOUT_MS, RECONNECT_BASE_MS, REC
 import type { Runtime } from "../../core/ports.ts";
 import type { Node, NodeHealth } from "../../core/wire/generated/messages.ts";
 import type { Nodes } from "../membership/nodes.ts";
-import { type Catalogue, WATCHED_PAUSE_MS } from "./catalogue.ts";
+import type { Catalogue } from "./catalogue.ts";
+import { watchedPauseMs } from "./watched-pause.ts";
 
 /** Only a leader can tell this. An incarnation that a standby does not know may be the next one of its leader. */
 export const FOLLOWS_COPY =
@@ -130,7 +131,7 @@ export class LogFollower {
 
   get #pauseMs(): number {
     const isAwaited = this.#batchSize > 0 && this.#isWatched();
-    return isAwaited ? Math.min(FOLLOW_PAUSE_MS, WATCHED_PAUSE_MS * this.#batchSize) : FOLLOW_PAUSE_MS;
+    return isAwaited ? watchedPauseMs(this.#batchSize) : FOLLOW_PAUSE_MS;
   }
 
   stop(): void {
