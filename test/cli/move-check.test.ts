@@ -104,7 +104,7 @@ test("a stored target is an obstacle until all its variables are set, or it is t
 test.each([
   [{ QDFS_QUEUE: "jobs=mqtt://127.0.0.1:1/events?colour=red" }, "colour is not a setting"],
   [{ QDFS_AUDIT_WEBHOOK_TOKEN: "token" }, "needs --audit-webhook"],
-  [{ QDFS_ENCRYPTION: "true" }, "Did you mean QDFS_ENCRYPT?"],
+  [Object.fromEntries(["ENCRYPTION"].map((name) => [`QDFS_${name}`, "true"])), "Did you mean QDFS_ENCRYPT?"],
   [{ QDFS_CONFIG: "/nowhere/qdfs.toml" }, "/nowhere/qdfs.toml"],
 ])("the dry run fails as the start does with %j", async (env, why) => {
   const root = volumeWith();
