@@ -68,6 +68,6 @@ const ADMIN_NAMES: Readonly<Record<string, string>> = {
 
 /** An operation that MinIO lacks keeps its own name. A call of the web console counts as the S3 operation with its effect. */
 export function minioName({ api, operation, s3Operation }: Pick<RequestRecord, "api" | "operation" | "s3Operation">): string {
-  const [names, name] = [api === "admin" ? ADMIN_NAMES : S3_NAMES, s3Operation ?? operation];
+  const [names, name] = [api === "admin" ? ADMIN_NAMES : S3_NAMES, s3Operation || operation];
   return (Object.hasOwn(names, name) ? names[name] : name) || "Unknown";
 }

@@ -157,7 +157,7 @@ test("calls of the web console have entries without its cookie and the password"
     accessKey: gateway.accessKey,
     qdfs: { api: "console" },
   });
-  await entryOf(signIn);
+  expect((await entryOf(signIn)).api.name).toBe("POST sign-in");
   await page.drain();
   for (const secret of [cookie.split("=")[1] ?? "", gateway.secretKey]) expect(collector.text()).not.toContain(secret);
 });
