@@ -58,14 +58,20 @@ const WRITERS: Record<string, (store: Store, path: string, bytes: Buffer, cut: n
     await client.put(`${path}.source`, bytes);
     await client.copy(`${path}.source`, path);
   },
-  parts: async ({ client }, path, bytes, cut) => {
+  parts: async ({ client }, path, bytes) => {
     await client.put(`${path}.source`, bytes);
     const source = await client.get(`${path}.source`);
     const upload = await client.uploads.begin(path, {}, "");
-    const startByte = Math.ceil(cut / CHUNK_BYTES / 2) * CHUNK_BYTES;
-    const rest = { source, startByte, sizeBytes: bytes.length - startByte, content: once(bytes.subarray(startByte)) };
-    const first = await client.uploads.put(upload, 1, bytes.subarray(0, startByte), { headers: () => ({}) });
-    await client.uploads.complete(upload, [first, await client.uploads.copy(upload, 2, rest, () => ({}))], {}, {});
+    const copy = (number: number, startByte: number, after: number) => {
+      const range = { source, startByte, sizeBytes: after - startByte, content: once(bytes.subarray(startByte, after)) };
+      return client.uploads.copy(upload, number, range, () => ({}));
+    };
+    const parts = [
+      await copy(1, 0, CHUNK_BYTES),
+      await client.uploads.put(upload, 2, bytes.subarray(CHUNK_BYTES, 2 * CHUNK_BYTES), { headers: () => ({}) }),
+      await copy(3, 2 * CHUNK_BYTES, bytes.length),
+    ];
+    await client.uploads.complete(upload, parts, {}, {});
   },
   patch: async ({ client }, path, bytes, cut) => {
     await client.put(path, Buffer.from(bytes.subarray(0, cut)).fill(1, cut - 500));
@@ -122,7 +128,9 @@ test.each(SEEDS)("every reader gets the ranges of what every writer has compress
     const [path, bytes] = [`/${writer}`, mixedContent(random, 3 * CHUNK_BYTES + below(CHUNK_BYTES), CHUNK_BYTES)];
     const given = Buffer.from(bytes);
     await store.until(write(store, path, given, 2_000 + below(bytes.length - 2_000)));
-    const { version, bytes: whole } = await store.until(store.client.read(path));
+    const reading = store.client.read(path);
+    expect([writer, await store.until(codeFrom(reading))]).toEqual([writer, undefined]);
+    const { version, bytes: whole } = await reading;
     expect([writer, bytes.equals(whole), bytes.equals(given)]).toEqual([writer, true, true]);
     expect(["", checksumOf(bytes)]).toContain(version.checksum);
     expect(storedSizeOf(version)).toBeLessThan(0.9 * version.sizeBytes);

@@ -10,6 +10,7 @@ import { CHUNK_BUGS } from "./planted-chunk-bugs.ts";
 import { CLAIM_UNIT_TEST_BUGS } from "./planted-claim-bugs.ts";
 import { CLOCK_UNIT_TEST_BUGS } from "./planted-clock-bugs.ts";
 import { COLLECTOR_GUARD_BUGS } from "./planted-collector-bugs.ts";
+import { COMPRESSION_BUGS } from "./planted-compression-bugs.ts";
 import { COORDINATOR_GUARD_BUGS } from "./planted-coordinator-bugs.ts";
 import { COPY_UNIT_TEST_BUGS } from "./planted-copy-bugs.ts";
 import { DIRECT_UNIT_TEST_BUGS } from "./planted-direct-bugs.ts";
@@ -610,6 +611,7 @@ export const UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...TREE_GUARD_BUGS,
   ...MIRROR_UNIT_TEST_BUGS,
   ...RANGE_UNIT_TEST_BUGS,
+  ...COMPRESSION_BUGS,
   ...DOWNLOAD_BUGS,
   ...DIRECT_UNIT_TEST_BUGS,
   ...COPY_UNIT_TEST_BUGS,
