@@ -25,6 +25,7 @@ import {
 import { asConsoleError, rethrow, withoutClusterDetails } from "./requests/failures.ts";
 import { type ConsoleLog, runLogged } from "./requests/logged-request.ts";
 import { operator, type Principal } from "./requests/principal.ts";
+import { Repeats } from "./requests/repeats.ts";
 import { checkHost, checkOrigin, methodOf } from "./sign-in/access.ts";
 
 /**
@@ -70,6 +71,7 @@ export class PageServer {
   readonly #names: ReadonlySet<string> | undefined;
   readonly #ownKey: OwnKeyWatch | undefined;
   readonly #store: StoreWatch;
+  readonly #repeats: Repeats;
   readonly #statusCall = operatorCall(async ({ gateway }) => ({ ...(await this.#status()), user: gateway?.accessKey }));
   #files: Promise<ReadonlyMap<string, PageFile>> | undefined;
   #client: Promise<Client> | undefined;
@@ -80,6 +82,7 @@ export class PageServer {
     this.#options = options;
     this.#ownKey = options.gateway && new OwnKeyWatch(options.gateway.accessKey, options.runtime);
     this.#store = new StoreWatch(options.runtime);
+    this.#repeats = new Repeats(options.runtime);
     this.#names = options.names === "any" ? undefined : new Set(options.names);
   }
 
@@ -138,7 +141,8 @@ export class PageServer {
         await authority?.settingsChanged();
       },
     };
-    const answer = await call.run(consoleRequest, own).catch((thrown: unknown) => {
+    const run = (): Promise<object> => call.run(consoleRequest, own);
+    const answer = await this.#repeats.once(name, consoleRequest, run).catch((thrown: unknown) => {
       throw user === undefined ? thrown : withoutClusterDetails(thrown);
     });
     return answer instanceof Response ? answer : jsonAnswer(request, answer);

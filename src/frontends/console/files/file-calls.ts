@@ -12,6 +12,7 @@ import { type Call, type ConsoleRequest, operatorCall, perKeyCall, s3Call, type 
 import { download, preview, view } from "../requests/content.ts";
 import { checkOverwrite, deletionRule } from "../requests/deletion-rules.ts";
 import { onCreation, onFolder, onObject, onVersionsOf } from "../requests/needs.ts";
+import { type DoneCheck, isMoved, isRemoved, isRestored, unlessDone } from "./already-done.ts";
 import { downloadZip, prepareZip } from "./archive.ts";
 import { setLegalHold, setTags } from "./file-attributes.ts";
 import { createFolder, move, remove, requireNoBucket, restore } from "./file-changes.ts";
@@ -80,9 +81,12 @@ export const FILE_CALLS: readonly (readonly [string, Call])[] = [
   ],
   ["POST tags", perKeyCall(setTags)],
   ["POST legal-hold", perKeyCall(setLegalHold)],
-  ["POST remove-files", perKeyCall((request) => eachItem(request, (item) => removeItem(request, item)))],
-  ["POST move-files", batchCall((request, item) => move(request, item.path, required(item.to, "to")))],
-  ["POST restore-files", batchCall((request, item) => restore(request, item.path, 0))],
+  [
+    "POST remove-files",
+    perKeyCall((request) => eachItem(request, (item) => unlessDone(isRemoved, request, item, removeItem(request, item)))),
+  ],
+  ["POST move-files", batchCall((request, item) => move(request, item.path, required(item.to, "to")), isMoved)],
+  ["POST restore-files", batchCall((request, item) => restore(request, item.path, 0), isRestored)],
   ["POST purge-files", batchCall((request, item) => purge(request, item.path, required(item.version, "version")))],
   [
     "GET past",
@@ -133,8 +137,17 @@ function versionCall(handle: FileHandler): Call {
   );
 }
 
-function batchCall(change: (request: UncheckedRequest, item: BatchItem) => Promise<unknown>): Call {
-  return perKeyCall((request) => eachItem(request, (item) => change(request, item).then(() => ({}))));
+function batchCall(change: (request: UncheckedRequest, item: BatchItem) => Promise<unknown>, isDone?: DoneCheck): Call {
+  return perKeyCall((request) =>
+    eachItem(request, (item) =>
+      unlessDone(
+        isDone,
+        request,
+        item,
+        change(request, item).then(() => ({})),
+      ),
+    ),
+  );
 }
 
 async function removeItem(request: UncheckedRequest, { path: file, version: seen }: BatchItem): Promise<Omit<Outcome, "path">> {

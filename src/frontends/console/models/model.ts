@@ -430,6 +430,9 @@ export interface Link {
   readonly untilMs: number;
 }
 
+/** A random ID of 32 hexadecimal digits, which is the same in all attempts to make one change. */
+export const CHANGE_ID_HEADER = "x-qdfs-change-id";
+
 /** In a request, this header allows a LateAnswer. In a response, it marks one. */
 export const LATE_ANSWER_HEADER = "x-qdfs-late-answer";
 

@@ -2,6 +2,7 @@
 import { render } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Session, Status } from "../models/model.ts";
+import { guardGestures } from "./common/gestures.ts";
 import { Loaded } from "./common/loaded.tsx";
 import { askOnce, resumeReads, useAnswer } from "./common/server.ts";
 import { SessionContext } from "./common/session.ts";
@@ -106,6 +107,8 @@ for (const name of ["dragover", "drop"] as const)
   addEventListener(name, (event) => {
     if (event.dataTransfer?.types.includes("Files")) event.preventDefault();
   });
+
+guardGestures();
 
 const app = document.getElementById("app");
 if (app !== null) void returnFromProvider().then((refusal) => render(<Page refusal={refusal} />, app));

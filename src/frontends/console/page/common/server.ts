@@ -1,7 +1,7 @@
 /** The browser's side of the web console's API. */
 import { useEffect, useState } from "preact/hooks";
 import type { ErrorCode } from "../../../../core/base/errors.ts";
-import { LATE_ANSWER_HEADER } from "../../models/model.ts";
+import { CHANGE_ID_HEADER, LATE_ANSWER_HEADER } from "../../models/model.ts";
 
 /** The server refused, or the cluster could not do it. The message is for people. */
 export class Refusal extends Error {
@@ -23,6 +23,9 @@ class NeedsKey extends Refusal {}
 /** The thing does not exist, or the user may not see it. Asking again soon would not help. */
 export class FinalRefusal extends Refusal {}
 
+/** A change may have been made, or not. It must not be reported as failed. */
+export class UnknownOutcome extends Refusal {}
+
 const FINAL_CODES: readonly ErrorCode[] = ["ACCESS_DENIED", "NOT_ALLOWED", "NOT_FOUND", "BAD_USAGE", "BAD_PATH", "BAD_QUORUM"];
 
 interface ErrorAnswer {
@@ -32,6 +35,7 @@ interface ErrorAnswer {
 }
 
 export function refusalIn({ code, message, details }: ErrorAnswer): Refusal {
+  if (code === "OUTCOME_UNKNOWN") return new UnknownOutcome(message, details?.field, details?.summary);
   const Kind = details?.needsKey ? NeedsKey : FINAL_CODES.includes(code) ? FinalRefusal : Refusal;
   return new Kind(message, details?.field, details?.summary);
 }
@@ -75,9 +79,58 @@ export async function askOnce<Answer>(call: string, query?: Query, options: Requ
   return answer;
 }
 
-/** Makes an API call that changes something. `body` is sent as JSON. @throws as `ask` */
-export function post<Answer>(call: string, query: Query, body: object = {}): Promise<Answer> {
-  return ask(call, query, { method: "POST", body: JSON.stringify(body) });
+/** The pauses before a change is sent again, if it gets no answer. */
+const RESEND_PAUSES_MS = [200, 1_000, 2_000];
+
+/** All attempts to make one change. They share an ID, by which the server makes it only once (requests/repeats.ts). */
+export class Change {
+  readonly #id = Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, "0")).join("");
+  /** True from an attempt with an unknown outcome until the server answers another one. */
+  isInDoubt = false;
+  /** Whether the last answer followed such an attempt. */
+  wasInDoubt = false;
+
+  /** `attempt` must send the headers. Any error but a Refusal means that it got no answer. @throws Refusal, UnknownOutcome */
+  async send<Answer>(attempt: (headers: Readonly<Record<string, string>>) => Promise<Answer>): Promise<Answer> {
+    for (const pauseMs of [...RESEND_PAUSES_MS, undefined]) {
+      this.wasInDoubt = this.isInDoubt;
+      try {
+        const answer = await attempt({ [CHANGE_ID_HEADER]: this.#id });
+        this.isInDoubt = false;
+        return answer;
+      } catch (error) {
+        if (error instanceof Refusal) throw this.#refused(error);
+      }
+      this.isInDoubt = true;
+      if (pauseMs !== undefined) await new Promise((resolve) => setTimeout(resolve, pauseMs));
+    }
+    throw new UnknownOutcome("The server did not answer, so this may or may not have succeeded. It is safe to try again.");
+  }
+
+  /** A server that has not seen the earlier attempt may refuse this one just because the earlier one has succeeded. */
+  #refused(refusal: Refusal): Refusal {
+    this.isInDoubt = refusal instanceof UnknownOutcome;
+    return this.wasInDoubt && !this.isInDoubt ? new UnknownOutcome(afterDoubt(refusal.message), refusal.field) : refusal;
+  }
+}
+
+export function afterDoubt(reason: string): string {
+  return `An earlier attempt may have succeeded. Its repetition was refused: ${reason}`;
+}
+
+let last: { readonly request: string; readonly change: Change } | undefined;
+
+/** If the outcome of the last change is unknown, the same request is another attempt at it. */
+function changeFor(request: string): Change {
+  if (last?.request !== request || !last.change.isInDoubt) last = { request, change: new Change() };
+  return last.change;
+}
+
+/** Makes an API call that changes something. `body` is sent as JSON. @throws Refusal, UnknownOutcome */
+export function post<Answer>(call: string, query: Query, body: object = {}, own?: Change): Promise<Answer> {
+  const json = JSON.stringify(body);
+  const change = own ?? changeFor(addressOf(call, query) + json);
+  return change.send((headers) => askOnce(call, query, { method: "POST", body: json, headers }));
 }
 
 /** Why something failed, for people. */

@@ -5,7 +5,7 @@ import { formatCount, formatFiles, formatMany } from "../../../../core/base/unit
 import { BATCH_MAX, type BatchItem, type Outcome } from "../../models/file-model.ts";
 import { Gauge } from "../common/parts.tsx";
 import { nameOf } from "../common/routes.ts";
-import { post, type Query, Refusal } from "../common/server.ts";
+import { afterDoubt, Change, post, type Query, reasonOf, UnknownOutcome } from "../common/server.ts";
 import { filesChanged, Signal, useSignal, warnBeforeLeaving } from "../common/signal.ts";
 
 const FAILURES_SHOWN_MAX = 100;
@@ -29,6 +29,8 @@ interface Job {
   readonly task: Task;
   /** The outcomes of the first items of the task. */
   readonly outcomes: Outcome[];
+  /** The paths that an earlier job may have changed, which this one repeats. */
+  readonly inDoubt: ReadonlySet<string>;
   state: "running" | "stopping" | "ended";
 }
 
@@ -50,9 +52,11 @@ export function announceSuccess(sentence: string): void {
   changed.now();
 }
 
-/** The reports of earlier jobs are closed, unless they name failures. */
-export function startJob(task: Task): void {
-  const job: Job = { id: ++lastId, task, outcomes: [], state: "running" };
+/** The reports of earlier jobs are closed, unless they name failures. A task that is running is not started again. */
+export function startJob(task: Task, inDoubt: ReadonlySet<string> = new Set()): void {
+  const requestOf = ({ call, query, items }: Task): string => JSON.stringify([call, query, items]);
+  if (jobs.some((one) => one.state === "running" && requestOf(one.task) === requestOf(task))) return;
+  const job: Job = { id: ++lastId, task, outcomes: [], inDoubt, state: "running" };
   jobs = [...jobs.filter((one) => one.state !== "ended" || unfinished(one).length > 0), job];
   announce("");
   void run(job);
@@ -62,13 +66,15 @@ async function run(job: Job): Promise<void> {
   const { task, outcomes } = job;
   while (job.state === "running" && outcomes.length < task.items.length) {
     const batch = task.items.slice(outcomes.length, outcomes.length + BATCH_MAX);
+    const change = new Change();
     try {
-      outcomes.push(...(await post<readonly Outcome[]>(task.call, task.query ?? {}, batch)));
+      const answered = await post<readonly Outcome[]>(task.call, task.query ?? {}, batch, change);
+      outcomes.push(...answered.map((one) => (change.wasInDoubt || job.inDoubt.has(one.path) ? doubted(one) : one)));
     } catch (error) {
-      const isRefused = error instanceof Refusal;
-      const failure = isRefused ? error.message : "The server did not answer, so the outcome is unknown.";
-      outcomes.push(...batch.map(({ path }) => ({ path, failure, isUnknown: !isRefused })));
-      if (!isRefused) job.state = "stopping";
+      const isUnknown = error instanceof UnknownOutcome;
+      const failed = batch.map(({ path }) => ({ path, failure: reasonOf(error), isUnknown }));
+      outcomes.push(...failed.map((one) => (job.inDoubt.has(one.path) ? doubted(one) : one)));
+      if (isUnknown) job.state = "stopping";
     }
     changed.now();
   }
@@ -76,6 +82,12 @@ async function run(job: Job): Promise<void> {
   changed.now();
   filesChanged.now();
   if (unfinished(job).length === 0) task.onSuccess?.();
+}
+
+/** The refusal of a repetition does not show that the earlier attempt has failed. */
+function doubted(outcome: Outcome): Outcome {
+  const { failure, isUnknown } = outcome;
+  return failure === undefined || isUnknown ? outcome : { ...outcome, failure: afterDoubt(failure), isUnknown: true };
 }
 
 /** The items that have failed, or were not tried. */
@@ -150,7 +162,7 @@ function OneJob({ job }: { readonly job: Job }) {
   const retriable = state === "ended" ? unfinished(job).filter(({ path }) => !outdated.has(path)) : [];
   const retry = (): void => {
     close();
-    startJob({ ...task, items: retriable });
+    startJob({ ...task, items: retriable }, new Set(outcomes.flatMap(({ path, isUnknown }) => (isUnknown ? path : []))));
   };
   const isEnded = state === "ended";
   const failures = isEnded ? outcomes.filter(({ failure }) => failure !== undefined) : [];

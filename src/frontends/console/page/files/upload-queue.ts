@@ -2,7 +2,7 @@
 import { markerOf } from "../../../../core/base/register-name.ts";
 import { CHUNK_BYTES_MAX, PARTS_MAX } from "../../../../core/limits.ts";
 import type { OverwriteCheck } from "../../models/model.ts";
-import { addressOf, ask, post, type Query, Refusal, reasonOf } from "../common/server.ts";
+import { addressOf, ask, Change, post, type Query, Refusal, reasonOf, refusalIn, UnknownOutcome } from "../common/server.ts";
 import { filesChanged, Signal, warnBeforeLeaving } from "../common/signal.ts";
 import { formatObstacle, obstaclesTo } from "./taken-names.ts";
 
@@ -14,9 +14,9 @@ const IN_FLIGHT = 3;
 
 /**
  * The user has to decide in the states `asking`, where the file exists, and `clashing`, where a file and a folder would share a
- * name. `skipped` includes cancelled uploads.
+ * name. `skipped` includes cancelled uploads. An upload in the state `unknown` may have been stored.
  */
-type State = "waiting" | "sending" | "asking" | "clashing" | "failed" | "done" | "skipped";
+type State = "waiting" | "sending" | "asking" | "clashing" | "failed" | "unknown" | "done" | "skipped";
 
 /** A chosen file with its path relative to the target folder. An empty folder has no file. */
 export type ChosenFile = readonly [name: string, file: File | undefined];
@@ -34,7 +34,14 @@ export interface Upload {
   replaces?: OverwriteCheck & { readonly hasChanged: boolean };
   /** The multipart upload, and how many of its parts are stored. */
   multipart?: { readonly upload: string; readonly parts: number } | undefined;
+  /** The request that stores the file. While its outcome is unknown, a retry repeats it. */
+  last?: LastRequest;
   abort?: AbortController;
+}
+
+interface LastRequest {
+  readonly query: Readonly<Record<string, string>>;
+  readonly change: Change;
 }
 
 export const queueChanged = new Signal(100);
@@ -127,8 +134,8 @@ async function attempt(upload: Upload): Promise<void> {
   try {
     upload.state = upload.file === undefined ? await createFolder(upload) : await store(upload, upload.file, signal);
   } catch (error) {
-    if (signal.aborted) return skip(upload);
-    upload.state = "failed";
+    if (signal.aborted && !(error instanceof UnknownOutcome)) return skip(upload);
+    upload.state = error instanceof UnknownOutcome ? "unknown" : "failed";
     upload.reason = reasonOf(error);
   }
 }
@@ -140,27 +147,30 @@ async function createFolder({ path }: Upload): Promise<State> {
 
 /** @throws Refusal; TypeError: the server does not answer; AbortError */
 async function store(upload: Upload, file: File, signal: AbortSignal): Promise<State> {
-  const { path, replaces } = upload;
-  const now = await ask<OverwriteCheck>("at-stake", { path }, { signal });
-  if (now.version > 0 && (now.version !== replaces?.version || (now.isLostForGood && !replaces.isLostForGood))) {
-    upload.replaces = { ...now, hasChanged: replaces !== undefined };
-    return "asking";
-  }
-  if (now.version === 0) upload.replaces = undefined;
-  // A file or a version that appears meanwhile is not replaced.
-  const last = { path, type: file.type, ...(now.version === 0 ? { ifAbsent: "" } : { current: String(now.version) }) };
-  if (file.size <= PART_BYTES) await put(upload, "content", last, file, 0, signal);
-  else await storeInParts(upload, file, last, signal);
+  if (!upload.last?.change.isInDoubt) upload.last = await planLastRequest(upload, file, signal);
+  const { last } = upload;
+  if (last === undefined) return "asking";
+  if (file.size > PART_BYTES) await storeInParts(upload, file, last, signal);
+  else await last.change.send((headers) => put(upload, "content", last.query, file, 0, signal, headers));
   upload.sentBytes = file.size;
   return "done";
 }
 
-async function storeInParts(
-  upload: Upload,
-  file: File,
-  last: Readonly<Record<string, string>>,
-  signal: AbortSignal,
-): Promise<void> {
+/** Returns undefined if the user must agree first that a file is replaced. */
+async function planLastRequest(upload: Upload, file: File, signal: AbortSignal): Promise<LastRequest | undefined> {
+  const { path, replaces } = upload;
+  const now = await ask<OverwriteCheck>("at-stake", { path }, { signal });
+  if (now.version > 0 && (now.version !== replaces?.version || (now.isLostForGood && !replaces.isLostForGood))) {
+    upload.replaces = { ...now, hasChanged: replaces !== undefined };
+    return undefined;
+  }
+  if (now.version === 0) upload.replaces = undefined;
+  // A file or a version that appears meanwhile is not replaced.
+  const query = { path, type: file.type, ...(now.version === 0 ? { ifAbsent: "" } : { current: String(now.version) }) };
+  return { query, change: new Change() };
+}
+
+async function storeInParts(upload: Upload, file: File, last: LastRequest, signal: AbortSignal): Promise<void> {
   const partBytes = Math.max(PART_BYTES, Math.ceil(file.size / PARTS_MAX));
   if (partBytes > PART_BYTES_MAX) throw new Refusal("The file is too large for a browser. In a terminal, run: qdfs put");
   const parts = Math.ceil(file.size / partBytes);
@@ -173,7 +183,7 @@ async function storeInParts(
   }
   signal.throwIfAborted();
   try {
-    await post("upload", { ...last, parts, ...id() });
+    await post("upload", { ...last.query, parts, ...id() }, {}, last.change);
   } catch (error) {
     if (error instanceof Refusal && error.field === "parts") upload.multipart = undefined; // so a retry starts again
     throw error;
@@ -181,27 +191,48 @@ async function storeInParts(
 }
 
 /** Sends a body with XMLHttpRequest, because `fetch` does not report its progress. `start`: the body's offset in the file. */
-function put(upload: Upload, call: string, query: Query, body: Blob, start: number, signal: AbortSignal) {
+function put(
+  upload: Upload,
+  call: string,
+  query: Query,
+  body: Blob,
+  start: number,
+  signal: AbortSignal,
+  headers: Readonly<Record<string, string>> = {},
+) {
   return new Promise<{ readonly upload: string }>((resolve, reject) => {
-    signal.throwIfAborted();
+    const cancelled = new Refusal("The upload was cancelled.");
+    if (signal.aborted) throw cancelled;
     const request = new XMLHttpRequest();
-    const abort = (): void => request.abort();
+    const abort = (): void => {
+      reject(cancelled);
+      request.abort();
+    };
     request.open("PUT", addressOf(call, query));
+    for (const [name, value] of Object.entries(headers)) request.setRequestHeader(name, value);
     request.responseType = "json";
     request.upload.onprogress = ({ loaded }) => {
       upload.sentBytes = start + loaded;
       queueChanged.soon();
     };
     // Once the server has the whole body, it may store it. Only its answer tells.
-    request.upload.onload = () => signal.removeEventListener("abort", abort);
+    let isSent = body.size === 0;
+    request.upload.onload = () => {
+      isSent = true;
+      signal.removeEventListener("abort", abort);
+    };
     request.onloadend = () => {
       signal.removeEventListener("abort", abort);
       const { status, response } = request;
       if (status === 200 && response !== null) return resolve(response);
       if (response?.code === "NOT_FOUND") upload.multipart = undefined; // it has expired, so a retry starts again
-      const otherwise =
+      if (response?.message !== undefined) return reject(refusalIn(response));
+      // A proxy may have passed the whole body on before it gave up.
+      const mayHaveArrived = status >= 500 || (status < 400 && (isSent || upload.last?.change.isInDoubt));
+      if (mayHaveArrived) return reject(new TypeError("the answer was lost"));
+      const reason =
         status === 0 ? "The connection was lost, or the file cannot be read." : `The server answered with status ${status}.`;
-      reject(new Refusal(response?.message ?? otherwise));
+      reject(new Refusal(reason));
     };
     signal.addEventListener("abort", abort);
     request.send(body);

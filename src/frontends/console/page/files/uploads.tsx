@@ -30,6 +30,7 @@ export function UploadQueue() {
     asking = [],
     clashing = [],
     failed = [],
+    unknown = [],
     done = [],
     skipped = [],
   } = Object.groupBy(uploads, ({ state }) => state);
@@ -40,6 +41,7 @@ export function UploadQueue() {
     [done.filter(({ replaces }) => replaces !== undefined), "replaced"],
     [[...asking, ...clashing], "to confirm"],
     [failed, "failed"],
+    [unknown, "without an answer"],
     [skipped, "cancelled"],
   ] as const;
   const summary = [
@@ -48,11 +50,12 @@ export function UploadQueue() {
       : `${formatCount(done.length)} of ${formatFiles(uploads.length)} uploaded`,
     ...others.filter(([some]) => some.length > 0).map(([some, what]) => `${formatCount(some.length)} ${what}`),
   ];
-  const open = [asking, clashing, failed, sending, waiting].flat();
+  const retriable = [...failed, ...unknown];
+  const open = [asking, clashing, retriable, sending, waiting].flat();
   const isPermanent = asking.some(({ replaces }) => replaces?.isLostForGood);
   return (
     <section
-      class={`banner report${failed.length + asking.length + clashing.length > 0 ? " warning" : isBusy ? "" : " fades"}`}
+      class={`banner report${retriable.length + asking.length + clashing.length > 0 ? " warning" : isBusy ? "" : " fades"}`}
       onAnimationEnd={clearUploads}
       aria-label="Uploads"
     >
@@ -74,8 +77,8 @@ export function UploadQueue() {
               Upload all anyway
             </button>
           )}
-          {failed.length > 1 && (
-            <button type="button" onClick={() => resume(failed)}>
+          {retriable.length > 1 && (
+            <button type="button" onClick={() => resume(retriable)}>
               Retry all
             </button>
           )}
@@ -109,11 +112,13 @@ function OneUpload({ upload }: { readonly upload: Upload }) {
     asking: `This file ${replaces?.hasChanged ? "has changed since you were asked" : "exists"}. ${consequence}`,
     clashing: `${reason} A mount or a download can have only one of the two.`,
     failed: reason,
+    unknown: reason,
   };
   const actions: Partial<Record<Upload["state"], string>> = {
     asking: replaces?.isLostForGood ? "Replace permanently" : "Replace",
     clashing: "Upload anyway",
     failed: "Retry",
+    unknown: "Retry",
   };
   const action = actions[state];
   return (
