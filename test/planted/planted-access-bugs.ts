@@ -14,6 +14,15 @@ export const ACCESS_GUARD_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/frontends/iam/grants/ending.ts", "test/frontends/s3/authorization/ending-access.test.ts", [
     ["the creation of a bucket ends the grants that await it", " && isDue(policy)", "", "a grant that a deleted bucket"],
   ]),
+  ...disabledGuards("src/frontends/console/access/lasting-access.ts", "test/frontends/console/lasting-access.test.ts", [
+    [
+      "deleting a folder ends the shares of others",
+      "path.startsWith(folder)",
+      "path.startsWith(folder.slice(0, -1))",
+      "ending the shares",
+    ],
+    ["whoever deletes a folder learns who shares it", "if (!rights.isManager)", "if (false)", "anybody else"],
+  ]),
   ...disabledGuards("src/host/provisioning/plan.ts", "test/host/provisioning/left-over-grants.test.ts", [
     ["a file creates a bucket with old grants", "await endLeftOverGrants(target, created);", "", "by-file"],
   ]),

@@ -95,4 +95,6 @@ export interface FolderGrant {
   readonly level: "read" | "write" | "public";
   /** In answers: why the grant does not have its full effect. */
   readonly obstacle?: string | undefined;
+  /** In answers: says that there is no such folder, as a sentence. */
+  readonly absence?: string | undefined;
 }

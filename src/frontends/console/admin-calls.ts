@@ -5,6 +5,7 @@ import { bucketPolicy, putBucketPolicy, removeBucketPolicy, setPublic } from "./
 import { attachToDirectory, detachFromDirectory, listDirectory, showPerson } from "./access/directory.ts";
 import { changeGrant, listGrants } from "./access/grants.ts";
 import { keyAccess } from "./access/key-access.ts";
+import { deletableFolders, endShares, lastingAccess } from "./access/lasting-access.ts";
 import { ownFolders } from "./access/own-folders.ts";
 import { publicAccess, publicPrefixes, regionsAt } from "./access/public-prefixes.ts";
 import { folderReach, moveAccess, possibleMoves } from "./access/reach.ts";
@@ -82,6 +83,7 @@ export const ADMIN_CALLS: readonly (readonly [name: string, call: Call])[] = [
   ["POST lifecycle-rule", bucketCall("PutLifecycleConfiguration", settings.putLifecycleRule)],
   ["POST remove-lifecycle-rule", bucketCall("PutLifecycleConfiguration", settings.removeLifecycleRule)],
   ["GET cors", bucketCall("GetBucketCORS", settings.corsRules)],
+  ["GET default-cors", bucketCall("GetBucketCORS", settings.defaultCors)],
   ["POST cors-rule", bucketCall("PutBucketCORS", settings.putCorsRule)],
   ["POST remove-cors-rule", bucketCall("PutBucketCORS", settings.removeCorsRule)],
   ["GET notifications", bucketCall("GetBucketNotification", settings.notifications)],
@@ -103,6 +105,8 @@ export const ADMIN_CALLS: readonly (readonly [name: string, call: Call])[] = [
 
   ["GET reach", managerCall((request) => folderReach(request, path(request.query)))],
   ["POST move-access", auditingCall(possibleMoves, moveAccess)],
+  ["POST lasting-access", auditingCall(deletableFolders, lastingAccess)],
+  ["POST end-shares", managerCall(endShares)],
   ["GET grants", serviceAccountCall(listGrants)],
   ["POST grant", serviceAccountCall(changeGrant)],
   ["GET key-access", auditingCall(async () => {}, keyAccess)],

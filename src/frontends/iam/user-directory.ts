@@ -243,13 +243,20 @@ export class UserDirectory {
 
   /** As in MinIO, a disabled group locks its members out, whatever their other policies allow. */
   #policiesOf({ name, isEnabled, policies }: Group, isMoved: boolean): readonly AttachedPolicy[] {
-    if (!isEnabled) return [denyingEverything(`The group ${name}, which is disabled,`)];
+    if (!isEnabled)
+      return [
+        denyingEverything(`The group ${name}, which is disabled,`, `the group ${name} is disabled, which locks its members out`),
+      ];
     return policies.map((policy) => this.#policy(policy, `the group ${name}`, isMoved));
   }
 
   #policy(name: string, holder: string, isMoved: boolean): AttachedPolicy {
     const [key, title, text] = [`${isMoved} ${name}`, `The policy ${name} of ${holder}`, policyNamed(this.users, name)?.text];
-    if (text === undefined) return denyingEverything(`${title}, which does not exist and so denies everything,`);
+    if (text === undefined)
+      return denyingEverything(
+        `${title}, which does not exist and so denies everything,`,
+        `the policy ${name} does not exist, which blocks all access`,
+      );
     if (!this.#named.has(key)) this.#named.set(key, statementsOf(text, isMoved));
     return titled(this.#named.get(key), title);
   }
@@ -295,9 +302,12 @@ function limitOf(accessKey: string, text: string | undefined, isMoved: boolean):
 /** A policy that cannot be read may contain a Deny, so it denies everything. */
 function titled(statements: Attached, title: string): AttachedPolicy {
   if (statements !== undefined) return { title, statements };
-  return denyingEverything(`${title}, which this version of qdfs cannot enforce,`);
+  return denyingEverything(
+    `${title}, which this version of qdfs cannot enforce,`,
+    `this version of qdfs cannot enforce ${title.replace(/^The /, "the ")}, which blocks all access`,
+  );
 }
 
-function denyingEverything(title: string): AttachedPolicy {
-  return { title, statements: DENY_EVERYTHING };
+function denyingEverything(title: string, lockout: string): AttachedPolicy {
+  return { title, statements: DENY_EVERYTHING, lockout };
 }

@@ -1,8 +1,9 @@
 /** An administrator gives access without writing a policy, and a user works with it, in a real browser. */
 import { expect, test } from "bun:test";
 import type { Page } from "playwright-core";
+import { setGrant } from "../../../src/frontends/console/access/grant-changes.ts";
 import { BROWSER, flawsOf, isTooWide, TestBrowser } from "../../frontends/console/browser.ts";
-import { ROOT_KEY, SharedConsole, secretOf } from "../../frontends/console/shared-console.ts";
+import { allow, ROOT_KEY, SharedConsole, secretOf, userWith } from "../../frontends/console/shared-console.ts";
 import { LONG } from "../../support/long.ts";
 
 const LONG_NAME = "long".repeat(50);
@@ -112,5 +113,62 @@ test.if(LONG && BROWSER !== undefined)("a folder is given to a user and made pub
   await inspect(page);
   await press("Change secret key");
   await page.waitForEvent("load");
+  await page.getByText("Your secret key is changed.").waitFor();
   await signIn(page, "anna", "a-new-secret");
+});
+
+test.if(LONG && BROWSER !== undefined)("deleting a public, shared folder ends its access, unless that is kept", async () => {
+  await using served = await SharedConsole.start("open");
+  await served.buckets.create("docs", "test");
+  const folders = ["gone", "kept", "other"];
+  const fill = () => Promise.all(folders.map((folder) => served.s3.client.put(`/docs/${folder}/a.txt`, Buffer.from("a"))));
+  await fill();
+  await served.changeUsers(
+    userWith("anna"),
+    userWith("cleaner", allow(["ListBucket", "DeleteObject"])),
+    ...folders.map((folder) => setGrant({ user: "anna" }, { path: `/docs/${folder}/`, level: "read" })),
+  );
+  const [root, anna] = [await served.signIn(ROOT_KEY.accessKey), await served.signIn("anna")];
+  for (const folder of folders) await root.call("POST public", { path: `/docs/${folder}`, public: "on" });
+  await using browser = await TestBrowser.start();
+  const page = await browser.open(new URL(served.link).host, "files/docs", { shows: "form" });
+  const press = (name: string) => page.getByRole("button", { name, exact: true }).click();
+  const remove = async (folder: string, inDialog: () => Promise<void>): Promise<void> => {
+    await page.getByRole("checkbox", { name: folder }).check();
+    await press("Delete");
+    await inDialog();
+    await press("Move to trash");
+    await page.getByRole("checkbox", { name: folder }).waitFor({ state: "detached" });
+  };
+  await signIn(page, ROOT_KEY.accessKey);
+  await remove("gone", async () => {
+    await page.getByText("The user anna may read docs/gone.").waitFor();
+    await inspect(page);
+  });
+  await remove("kept", async () => {
+    for (const name of ["End the public access", "End the shares"]) await page.getByRole("checkbox", { name }).uncheck();
+  });
+  await press("Sign out");
+  await signIn(page, "cleaner");
+  await remove("other", async () => {
+    await page.getByText("This access stays").waitFor();
+    expect(await page.getByRole("dialog").getByRole("checkbox").count()).toBe(0);
+  });
+
+  // The public access of a folder that no longer exists can be ended without closing the others.
+  await press("Sign out");
+  await signIn(page, ROOT_KEY.accessKey);
+  for (const name of ["Access to docs", "Make private docs/other", "Make private"]) await press(name);
+  await page.getByRole("button", { name: "Make private docs/other" }).waitFor({ state: "detached" });
+
+  await fill();
+  const statusesOf = async (folder: string) => [
+    (await fetch(`${served.s3.gateway.endpoint}/docs/${folder}/a.txt`)).status,
+    (await anna.call("GET files", { path: `/docs/${folder}` })).status,
+  ];
+  expect(await Promise.all(folders.map(statusesOf))).toEqual([
+    [403, 403],
+    [200, 200],
+    [403, 200],
+  ]);
 });

@@ -43,6 +43,10 @@ describe.if(LONG)("the configuration", () => {
     keys["one folder"] = await create("user", { name: "writer" }, { path: "team/press kit", level: "write" });
     keys.reading = await create("service-account", { user: KEY.accessKey }, { path: "team/docs", level: "read" });
     keys["one bucket"] = await create("key", { name: "camera", role: "writer", bucket: "photos" });
+    // None of the keys may be led to a public folder, or be taken for a reader because of it.
+    for (const path of ["/team/inbox/press", "/backups/site"])
+      expect((await root.call("POST public", { path, public: "on" })).code).toBe("OK");
+    keys.writeonly = await create("user", { name: "dropper" }, { policy: "writeonly" });
     keys.uploading = { accessKey: "scanner", secretKey: secretOf("scanner") };
   });
   afterAll(() => served?.[Symbol.asyncDispose]());
@@ -83,6 +87,7 @@ describe.if(LONG)("the configuration", () => {
     "one folder": "team/press kit/",
     reading: "team/docs/",
     uploading: "team/inbox/",
+    writeonly: "backups/",
   };
 
   for (const [kind, place] of Object.entries(PLACES))
@@ -92,7 +97,7 @@ describe.if(LONG)("the configuration", () => {
       const access: KeyAccess = (await root.call("GET key-access", { accessKey: keys[kind].accessKey })).json;
       expect(access.folder).toBe(`/${place}`);
       const config = clientConfigs({ endpoint, region, ...keys[kind] }, access).find(({ client }) => client === name);
-      expect(config === undefined).toBe(name === "restic" && ["reading", "uploading"].includes(kind));
+      expect(config === undefined).toBe(name === "restic" && ["reading", "uploading", "writeonly"].includes(kind));
       if (config === undefined) return;
       await Bun.write(`${home.path}/sent`, name);
       const isPython = name === "boto3";

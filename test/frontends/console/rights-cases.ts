@@ -122,6 +122,7 @@ const BUCKET_CASES: Cases = {
   "POST lifecycle-rule": { needs: ["PutLifecycleConfiguration"], query: settings, body: { id: "old", expireDays: "9" } },
   "POST remove-lifecycle-rule": { needs: ["PutLifecycleConfiguration"], query: unknownRule },
   "GET cors": { needs: ["GetBucketCORS"], query: settings },
+  "GET default-cors": { needs: ["GetBucketCORS"], query: settings },
   "POST cors-rule": { needs: ["PutBucketCORS"], query: settings, body: { origins: "*", methods: "GET" } },
   "POST remove-cors-rule": { needs: ["PutBucketCORS"], query: unknownRule },
   "GET notifications": { needs: ["GetBucketNotification"], query: settings },
@@ -146,6 +147,8 @@ const USER_CASES: Cases = {
     { needs: ["PutObject", "DeleteObject"], body: [{ from: "/photos/a.txt", to: "/photos/b.txt" }] },
     { needs: ["PutObject", "DeleteObject"], body: [{ from: "/photos/dir/", to: "/photos/new/" }] },
   ],
+  "POST lasting-access": { needs: ["DeleteObject"], body: ["/photos/dir/"] },
+  "POST end-shares": { needs: "manager", body: ["/photos/dir/"] },
   "GET grants": { needs: "service accounts" },
   "POST grant": [
     { needs: "manager", query: { kind: "user", ...anna }, body: { path: "photos" } },

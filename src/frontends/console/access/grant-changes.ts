@@ -7,10 +7,10 @@ import { typedFolder } from "../../../core/base/typed-path.ts";
 import type { FolderGrant } from "../../../core/views/reach.ts";
 import { bucketOf } from "../../buckets/bucket-name.ts";
 import { grantsIn, NO_ACCESS, withGrant } from "../../iam/grants/statements.ts";
-import { grantOfPolicy, removeIfUnused } from "../../iam/grants/stored.ts";
+import { grantNamed, grantOfPolicy, removeIfUnused } from "../../iam/grants/stored.ts";
 import { type Owner, requireVisible, updateAs } from "../../iam/service-accounts.ts";
 import * as changes from "../../iam/users/changes.ts";
-import { type AnyHolder, attachTo } from "../../iam/users/holders.ts";
+import { type AnyHolder, attachTo, policiesOf } from "../../iam/users/holders.ts";
 import { isSamePolicy, policyNamed } from "../../iam/users/named-policies.ts";
 import type { ConsoleRequest } from "../requests/call.ts";
 import { changedMeanwhile, fieldError, fingerprintOf, type SentFields } from "../requests/fields.ts";
@@ -54,6 +54,15 @@ export function setGrant(holder: changes.Holder, { path, level }: WantedGrant): 
     if (level === undefined && old.length === 0) throw changedMeanwhile("this access");
     const added = level === undefined ? [] : [attachGrant(holder, { path, level })];
     return changes.inOrder(changes.detachPolicies(holder, old), ...added, ...old.map(removeIfUnused))(before, context);
+  };
+}
+
+/** Removes a user or a group, and the policies that were generated for its grants, unless somebody else has them too. */
+export function removeWithGrants(holder: changes.Holder): changes.Change {
+  return (before, context) => {
+    const generated = policiesOf(before, holder).filter((name) => grantNamed(before, name) !== undefined);
+    const remove = "user" in holder ? changes.removeUser(holder.user) : changes.removeGroup(holder.group);
+    return changes.inOrder(remove, ...generated.map(removeIfUnused))(before, context);
   };
 }
 

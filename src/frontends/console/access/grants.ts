@@ -13,7 +13,7 @@ import { text } from "../buckets/query.ts";
 import type { GranteeAccess, SavedGrant } from "../models/grant-model.ts";
 import { type ConsoleRequest, notManager } from "../requests/call.ts";
 import { fieldError, fieldsIn } from "../requests/fields.ts";
-import { folderMistake } from "../requests/mistyped.ts";
+import { folderAbsence, folderMistake } from "../requests/mistyped.ts";
 import { setGrant, setGrantOfKey, wantedGrant } from "./grant-changes.ts";
 import { changeUsers } from "./users.ts";
 
@@ -46,9 +46,16 @@ export async function listGrants(request: ConsoleRequest, owner: Owner): Promise
     if ((await folderMistake(request, path).catch(ignoreFailure)) !== undefined) return "no folder has exactly this name";
     return await obstacleAt(place, caller, GRANTED[level] ?? []);
   };
+  const absences = new Map<string, Promise<string | undefined>>();
+  const absenceOf = ({ path }: FolderGrant) =>
+    absences.getOrInsertComputed(path, () => folderAbsence(request, path).catch(ignoreFailure));
   const checked: GranteeAccess[] = [];
   for (const grantee of stored) {
-    const grants = grantee.grants.map(async (grant) => ({ ...grant, obstacle: await obstacleOf(grantee, grant) }));
+    const grants = grantee.grants.map(async (grant) => ({
+      ...grant,
+      obstacle: await obstacleOf(grantee, grant),
+      absence: await absenceOf(grant),
+    }));
     checked.push({ ...grantee, grants: await Promise.all(grants) });
   }
   return checked;
@@ -97,5 +104,6 @@ export async function changeGrant(request: ConsoleRequest, owner: Owner): Promis
       reach === undefined || GRANTED[wanted.level ?? ""]?.includes(ability) ? "none" : reach[ability],
     );
   };
-  return { ...saved, beyond: await beyond().catch(ignoreFailure) };
+  const absence = wanted.level && (await folderAbsence(request, wanted.path).catch(ignoreFailure));
+  return { ...saved, absence, beyond: await beyond().catch(ignoreFailure) };
 }

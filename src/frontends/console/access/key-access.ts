@@ -5,7 +5,7 @@ import { audienceOf } from "../../iam/bucket-access.ts";
 import type { AnyCaller } from "../../iam/effective-grants.ts";
 import type { Owners } from "../../iam/owners.ts";
 import { mayCreateAnyBucket } from "../../iam/policy/user-rights.ts";
-import { placeAt, reachAt } from "../../iam/reach/places.ts";
+import { ownReachAt, placeAt } from "../../iam/reach/places.ts";
 import { Probe } from "../../iam/reach/probe.ts";
 import { FULL_ACCESS, type KeyAccess } from "../models/client-configs.ts";
 import { type ConsoleRequest, notManager } from "../requests/call.ts";
@@ -30,7 +30,8 @@ export async function keyAccess(request: ConsoleRequest): Promise<KeyAccess> {
   if (caller === undefined) return best;
   let count = 0;
   for await (const folder of candidates(request, owners, caller)) {
-    const reach = await reachAt(await placeAt(owners, folder, runtime.clock.wallMs()), caller);
+    // Public access would lead to a folder that is not meant for the key, and may end at any time.
+    const reach = await ownReachAt(await placeAt(owners, folder, runtime.clock.wallMs()), caller);
     if (scoreOf(reach) > scoreOf(best.reach)) best = { ...best, folder, reach };
     if (++count === CANDIDATES_MAX || scoreOf(reach) === scoreOf(FULL_ACCESS.reach)) break;
   }

@@ -15,12 +15,17 @@ import type { PublicAccess, PublicPrefix, PublicRegion } from "../models/grant-m
 import type { ConsoleRequest, UncheckedRequest } from "../requests/call.ts";
 import { onBucket, onFolder } from "../requests/needs.ts";
 
-/** The folders that were made public with the web console. */
-function publishedFolders({ audited }: Place): readonly string[] {
-  if (audited === undefined) return [];
+/** The text of the bucket's policy, without the statements that have lapsed. */
+export function policyInForce({ audited }: Place): string {
+  if (audited === undefined) return "";
   const { bucket, settings, policy, owners } = audited;
   const shown = shownPolicy(bucket, settings, policy, policy !== undefined && owners.authorOf(policy) !== undefined);
-  return grantsIn(shown?.text ?? "").map(({ path }) => path);
+  return shown?.text ?? "";
+}
+
+/** The folders that were made public with the web console. */
+export function publishedFolders(place: Place): readonly string[] {
+  return grantsIn(policyInForce(place)).map(({ path }) => path);
 }
 
 export async function publicAccess(request: ConsoleRequest, path: string): Promise<PublicAccess> {

@@ -16,7 +16,7 @@ import { text } from "../buckets/query.ts";
 import type { AccessDecision, UserCredentials, UserListing, UsersChanged } from "../models/admin-model.ts";
 import type { ConsoleRequest } from "../requests/call.ts";
 import { atFields, changedMeanwhile, type FieldsByRefusal, fieldError, fieldsIn, isOn, markedError } from "../requests/fields.ts";
-import { setGrant, wantedGrant } from "./grant-changes.ts";
+import { removeWithGrants, setGrant, wantedGrant } from "./grant-changes.ts";
 
 /** Stores the steps as one change, if the caller still has its rights. Resolves when all gateways apply it. */
 export async function changeUsers(
@@ -98,7 +98,7 @@ export async function changeOwnSecret(request: ConsoleRequest, name: string): Pr
 }
 
 export async function removeUser(request: ConsoleRequest, name: string): Promise<object> {
-  return await changeUsers(request, {}, changes.removeUser(name));
+  return await changeUsers(request, {}, removeWithGrants({ user: name }));
 }
 
 export async function createGroup(request: ConsoleRequest, name: string): Promise<object> {
@@ -125,7 +125,7 @@ export async function changeGroup(request: ConsoleRequest, name: string): Promis
 }
 
 export async function removeGroup(request: ConsoleRequest, name: string): Promise<object> {
-  return await changeUsers(request, {}, changes.removeGroup(name));
+  return await changeUsers(request, {}, removeWithGrants({ group: name }));
 }
 
 export async function createPolicy(request: ConsoleRequest, name: string): Promise<object> {

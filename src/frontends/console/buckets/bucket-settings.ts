@@ -5,7 +5,7 @@ import { prefixMistake, typedPrefix } from "../../../core/base/typed-path.ts";
 import { requestedLock } from "../../../core/bucket-settings/binding.ts";
 import type { BucketSettings } from "../../../core/bucket-settings/settings.ts";
 import { checkedMode, defaultRetention } from "../../s3/gateway/object-lock.ts";
-import type { Notification, Retention, ShownRule } from "../models/admin-model.ts";
+import type { DefaultCors, Notification, Retention, ShownRule } from "../models/admin-model.ts";
 import type { ConsoleRequest } from "../requests/call.ts";
 import { atField, fieldError, fieldsIn, parseField } from "../requests/fields.ts";
 import { recordValues } from "../requests/logged-change.ts";
@@ -59,6 +59,10 @@ async function changeLifecycle(request: ConsoleRequest, name: string, edit: Edit
 
 export async function corsRules({ buckets }: ConsoleRequest, name: string): Promise<readonly ShownRule[]> {
   return shownRules(CORS_FORM, (await buckets.requireCurrent(name)).cors);
+}
+
+export async function defaultCors({ authority }: ConsoleRequest): Promise<DefaultCors> {
+  return { origins: authority?.corsOrigins ?? null };
 }
 
 export async function putCorsRule(request: ConsoleRequest, name: string): Promise<object> {

@@ -88,6 +88,12 @@ export interface Notification {
   readonly suffix: string;
 }
 
+/** The answer to `GET /api/default-cors`. */
+export interface DefaultCors {
+  /** The origins that may use a bucket without CORS rules. Null: no gateway runs beside this console, so they are unknown. */
+  readonly origins: readonly string[] | null;
+}
+
 /** An item of the answers to `GET /api/lifecycle` and `GET /api/cors`. */
 export interface ShownRule {
   /** Identifies the rule with exactly this content. A change names it, and is refused if the rule has changed since. */

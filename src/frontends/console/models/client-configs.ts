@@ -42,9 +42,11 @@ export function clientConfigs(connection: Connection, { folder, reach, mayCreate
   const place = `${bucket}/${prefix}`;
   const listsFolder = reach.list !== "none" && !(mayCreateBuckets && folder === FULL_ACCESS.folder);
   const isWriteOnly = reach.write !== "none" && reach.read === "none";
+  // A key that may not list its own folder is usually refused the list of buckets, too.
+  const listsBuckets = folder === null || reach.list !== "none";
   const listing = (ofFolder: string, ofBuckets: string): readonly string[] =>
-    listsFolder ? [ofFolder] : isWriteOnly ? [] : [ofBuckets];
-  const lists = listsFolder ? `, and lists ${place}` : isWriteOnly ? "" : ", and lists the buckets";
+    listsFolder ? [ofFolder] : listsBuckets ? [ofBuckets] : [];
+  const lists = listsFolder ? `, and lists ${place}` : listsBuckets ? ", and lists the buckets" : "";
   const checksBucket = mayCreateBuckets && prefix === "";
   const tokens = sessionToken === undefined ? [] : [sessionToken];
   const credentials = [

@@ -36,6 +36,8 @@ export interface DeletionRule {
   readonly hasLifecycle?: boolean;
   /** True if the trash is emptied early when a disk runs low. */
   readonly hasAutoPurge?: boolean;
+  /** True if files may have a retention or a legal hold. */
+  readonly hasObjectLock?: boolean;
 }
 
 /** The answer to `GET /api/folder-rights`. False means that the caller may do this to no file in or below the folder. */

@@ -58,7 +58,7 @@ export interface ReachRow {
 }
 
 /** The answer to `POST /api/grant`. */
-export interface SavedGrant {
+export interface SavedGrant extends Pick<FolderGrant, "absence"> {
   /** What the grantee may still do beyond the chosen level. It is missing if that could not be checked. */
   readonly beyond?: Reach | undefined;
 }
@@ -69,4 +69,16 @@ export interface MoveAccess {
   readonly sentences: readonly string[];
   /** No change is known, but the check was incomplete. */
   readonly isUncertain: boolean;
+}
+
+/**
+ * The answer to `POST /api/lasting-access`: the access to some folders and their subfolders that would outlast their deletion.
+ */
+export interface LastingAccess {
+  /** The markers of the public folders that the caller may make private. */
+  readonly published: readonly string[];
+  /** The shares that `POST /api/end-shares` would end, as sentences. */
+  readonly shares: readonly string[];
+  /** The access that the caller cannot end with these calls, in words. */
+  readonly staying: readonly string[];
 }

@@ -6,6 +6,7 @@ import type { SignInMethods, SignInProvider } from "../models/model.ts";
 import { Confirmation } from "./common/dialog.tsx";
 import { Logo } from "./common/icons.tsx";
 import { ask, askOnce, reasonOf, useAnswer } from "./common/server.ts";
+import { takeSignInNotice } from "./common/sign-in-notice.ts";
 import { failureOf, goToProvider, lastProvider, type SignOnFailure } from "./single-sign-on.ts";
 
 /**
@@ -29,6 +30,7 @@ export function showSignIn(app: HTMLElement, onSignedIn: () => void, refusal: Si
 
 function SignInForm({ onSignedIn, refusal }: { readonly onSignedIn: () => void; readonly refusal: SignOnFailure | undefined }) {
   const [failure, fail] = useState("");
+  const [notice] = useState(takeSignInNotice);
   const { answer } = useAnswer("methods", () => askOnce<SignInMethods>("sign-in-methods"));
   const hasProviders = answer !== undefined && answer.providers.length > 0;
   const first = useRef<HTMLInputElement>(null);
@@ -48,6 +50,11 @@ function SignInForm({ onSignedIn, refusal }: { readonly onSignedIn: () => void; 
       >
         <Logo />
         <h1>Sign in to qdfs</h1>
+        {notice && (
+          <p class="banner notice" role="status">
+            {notice}
+          </p>
+        )}
         {hasProviders && <ProviderButtons providers={answer.providers} refusal={refusal} />}
         <p class="soft">
           {hasProviders ? "Or use" : "Use"}{" "}

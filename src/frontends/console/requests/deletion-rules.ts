@@ -57,7 +57,14 @@ export async function deletionRule(store: ConsoleRequest, folder: string): Promi
         !isOff && discardAfterMs !== undefined && (own.startsWith(prefix) || prefix.startsWith(own)),
     );
   const hasAutoPurge = keeps === "trash" && keepMs === undefined && store.client.map.policy.autoPurge;
-  return { keeps, trashMs, ...(hasLifecycle && { hasLifecycle }), ...(hasAutoPurge && { hasAutoPurge }) };
+  const hasObjectLock = settings?.objectLock !== undefined;
+  return {
+    keeps,
+    trashMs,
+    ...(hasLifecycle && { hasLifecycle }),
+    ...(hasAutoPurge && { hasAutoPurge }),
+    ...(hasObjectLock && { hasObjectLock }),
+  };
 }
 
 /**

@@ -1,13 +1,14 @@
 /**
  * Ends the grants of a bucket that is being deleted, so that they do not open a later bucket of that name. What a provisioning
  * file declares stays, because a start creates its bucket again, but does not repeat its grants. Older releases have left such
- * grants behind, so the creation of a bucket ends those, too.
+ * grants behind, so the creation of a bucket ends those, too. The web console ends the grants of a folder in the same way.
  */
 import type { Client } from "../../../client/client.ts";
 import { codeOf } from "../../../core/base/errors.ts";
 import { bucketName } from "../../../core/base/register-name.ts";
 import { DAY_MS } from "../../../core/base/units.ts";
 import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
+import type { FolderGrant } from "../../../core/views/reach.ts";
 import type { EndGrants } from "../../buckets/buckets.ts";
 import { claimOf, provisionRegister, standingOf } from "../../buckets/provision-record.ts";
 import { keptVersions } from "../../buckets/versions.ts";
@@ -36,11 +37,41 @@ export async function endingOfGrants(
   bucket: string,
   occasion: Occasion,
 ): Promise<changes.Change | undefined> {
-  if (stepsFor(users, bucket, () => false, Number.POSITIVE_INFINITY).length === 0) return undefined;
+  const isInBucket = ({ path }: FolderGrant): boolean => path.startsWith(`/${bucket}/`);
+  if (stepsFor(users, isInBucket, () => false, Number.POSITIVE_INFINITY).length === 0) return undefined;
   const untilMs = occasion === "deletion" ? Number.POSITIVE_INFINITY : await leftOverUntilMs(client, bucket);
+  return await endingOfShares(client, isInBucket, untilMs);
+}
+
+/** The change that ends the chosen grants, except those that a provisioning file declares or that were stored after `untilMs`. */
+export async function endingOfShares(
+  client: Client,
+  isChosen: (grant: FolderGrant) => boolean,
+  untilMs = Number.POSITIVE_INFINITY,
+): Promise<changes.Change> {
   const record = (await provisionRegister(client).read())?.value;
   const isDeclared: IsDeclared = (...field) => record !== undefined && standingOf(record, claimOf(record, ...field)) === "latest";
-  return (before, context) => changes.inOrder(...stepsFor(before, bucket, isDeclared, untilMs))(before, context);
+  return (before, context) => changes.inOrder(...stepsFor(before, isChosen, isDeclared, untilMs))(before, context);
+}
+
+export interface Share extends FolderGrant {
+  /** As in "user anna". */
+  readonly holder: string;
+}
+
+/** All grants that an ending considers. */
+export function sharesOf(all: Users): readonly Share[] {
+  const grants = new Map([...all.policies.keys()].map((name) => [name, grantNamed(all, name)]));
+  const titleOf = (holder: AnyHolder): string =>
+    "dn" in holder ? `LDAP ${holder.kind} ${holder.dn}` : "user" in holder ? `user ${holder.user}` : `group ${holder.group}`;
+  return [
+    ...holdersIn(all).flatMap(({ holder, policies }) =>
+      policies.flatMap((policy) => grants.get(policy) ?? []).map((grant) => ({ ...grant, holder: titleOf(holder) })),
+    ),
+    ...[...all.serviceAccounts.values()].flatMap(({ accessKey, name, user, policy = "" }) =>
+      grantsIn(policy).map((grant) => ({ ...grant, holder: `key ${name || accessKey} of ${user}` })),
+    ),
+  ];
 }
 
 /** The grants that were stored until this time were meant for an earlier bucket of that name. */
@@ -104,8 +135,12 @@ function holdersIn(all: Users): readonly { holder: AnyHolder; kind: string; name
 }
 
 /** Grants that were stored after `untilMs` stay. */
-function stepsFor(all: Users, bucket: string, isDeclared: IsDeclared, untilMs: number): readonly changes.Change[] {
-  const isInBucket = ({ path }: { readonly path: string }): boolean => path.startsWith(`/${bucket}/`);
+function stepsFor(
+  all: Users,
+  isChosen: (grant: FolderGrant) => boolean,
+  isDeclared: IsDeclared,
+  untilMs: number,
+): readonly changes.Change[] {
   const grants = new Map([...all.policies.keys()].map((name) => [name, grantNamed(all, name)]));
   const isDue = (policy: string): boolean => (all.policies.get(policy)?.updatedAtMs ?? 0) <= untilMs;
   const steps: changes.Change[] = [];
@@ -114,15 +149,13 @@ function stepsFor(all: Users, bucket: string, isDeclared: IsDeclared, untilMs: n
     const held = policies.flatMap((policy) => grants.get(policy) ?? []);
     const ended = policies.filter((policy) => {
       const grant = grants.get(policy);
-      return (
-        grant && isInBucket(grant) && isDue(policy) && !isDeclared(kind, name, grant.level, grantsAsStated(held, grant.level))
-      );
+      return grant && isChosen(grant) && isDue(policy) && !isDeclared(kind, name, grant.level, grantsAsStated(held, grant.level));
     });
     if (ended.length > 0) steps.push(detachFrom(holder, ended));
     for (const policy of ended) detached.add(policy);
   }
   for (const { accessKey, policy = "", updatedAtMs } of all.serviceAccounts.values()) {
-    const ended = grantsIn(policy).filter(isInBucket);
+    const ended = grantsIn(policy).filter(isChosen);
     if (ended.length === 0 || updatedAtMs > untilMs || isDeclared("service-accounts", accessKey, "policy", JSON.parse(policy)))
       continue;
     const rest = ended.reduce((text, { path }) => withGrant(text, path, undefined), policy);

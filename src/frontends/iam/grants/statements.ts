@@ -29,9 +29,13 @@ export const NO_ACCESS: string = JSON.stringify({
   Statement: [{ Sid: "QdfsNoAccess", Effect: "Deny", Action: ["s3:*"], Resource: [`${ARN}*`] }],
 });
 
+function escaped(name: string): string {
+  return name.replace(/[*?$]/g, (sign) => `\${${sign}}`);
+}
+
 function statementsOf({ path, level }: FolderGrant): readonly StatementSource[] {
   const [, bucket = "", prefix = ""] = /^\/([^/]+)\/(.*)$/s.exec(path) ?? [];
-  const pattern = `${prefix.replace(/[*?$]/g, (sign) => `\${${sign}}`)}*`;
+  const pattern = `${escaped(prefix)}*`;
   const digest = createHash("sha256").update(JSON.stringify(path)).digest("hex").slice(0, 16);
   const allow = (part: string, Action: string[], resource: string): StatementSource => {
     return { Sid: `Qdfs${part}${digest}`, Effect: "Allow", Action, Resource: [ARN + resource] };
@@ -65,6 +69,20 @@ export function grantsIn(text: string): readonly FolderGrant[] {
       .filter((grant) => statementsOf(grant).every((one) => includes(sources, one)));
   } catch (error) {
     if (error instanceof BucketError) return [];
+    throw error;
+  }
+}
+
+/** Whether an Allow of this document names one of the folders, or something in it. A whole bucket does not count as a folder. */
+export function allowsByName(text: string, markers: readonly string[]): boolean {
+  const names = markers.map((marker) => ARN + escaped(marker.slice(1, -1)));
+  const isNamed = (arn: string): boolean =>
+    /^[^/]*\/[^*]/.test(arn) && names.some((name) => arn.startsWith(`${name}/`) || arn === `${name}*`);
+  try {
+    const sources = text === "" ? [] : parseDocument(text).sources;
+    return sources.some(({ Effect, Resource = [] }) => Effect === "Allow" && listOf(Resource).some(isNamed));
+  } catch (error) {
+    if (error instanceof BucketError) return false;
     throw error;
   }
 }

@@ -8,6 +8,8 @@ export interface AttachedPolicy {
   /** Names the policy at the beginning of a sentence, as in `The policy "photos" of the group "staff"`. */
   readonly title: string;
   readonly statements: readonly Statement[];
+  /** Set if nobody has written the statements, which deny everything. It says why, as a clause. */
+  readonly lockout?: string;
 }
 
 export interface UserRights {

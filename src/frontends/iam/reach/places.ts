@@ -11,12 +11,13 @@ import {
   type ReachChange,
   reachBy,
 } from "../../../core/views/reach.ts";
+import { hasRight } from "../decider.ts";
 import type { AnyCaller, AuditedBucket } from "../effective-grants.ts";
 import type { Owners } from "../owners.ts";
 import type { Statement } from "../policy/parse.ts";
 import { type SampleKeys, sampleEndings } from "../policy/sample-keys.ts";
 import { separatesPeople } from "../provider-roles.ts";
-import { Probe } from "./probe.ts";
+import { ACTIONS_OF, Probe } from "./probe.ts";
 
 /** Stands for the files that a search has not reached, so that the result promises neither "all" nor "none". */
 export const UNKNOWN_REACH: Reach = reachBy(() => "some");
@@ -63,6 +64,25 @@ function statementsAt(place: Place, caller: AnyCaller, abilities: readonly Abili
   return [...new Set(endingsIn(caller, [place, probe]).keys.flatMap(about))];
 }
 
+/** As `reachAt`, but without the abilities that the caller has only because everybody has them. */
+export async function ownReachAt(place: Place, caller: NonNullable<AnyCaller>): Promise<Reach> {
+  const [reach, ofEverybody] = [await reachAt(place, caller), await reachAt(place, undefined)];
+  const isOwn = (ability: Ability): boolean => {
+    if (EXTENTS.indexOf(reach[ability]) > EXTENTS.indexOf(ofEverybody[ability])) return true;
+    if (caller.kind !== "user") return hasRight(caller, { action: ACTIONS_OF[ability][0], bucket: place.audited?.bucket ?? "" });
+    // A limiting policy grants nothing by itself.
+    const notOwn = [
+      ...statementsAt(place, undefined, [ability]),
+      ...caller.policies.limiting.flatMap(({ statements }) => statements),
+    ];
+    const granting = caller.policies.granting.flatMap(({ statements }) => statements);
+    return statementsAt(place, caller, [ability]).some(
+      (one) => one.effect === "Allow" && (granting.includes(one) || !notOwn.includes(one)),
+    );
+  };
+  return reachBy((ability) => (reach[ability] !== "none" && isOwn(ability) ? reach[ability] : "none"));
+}
+
 /** Names what opens the place to requests without a key. `reach` is what the authorizer allows them there. */
 export function publicSources(place: Place, reach: Reach): readonly string[] {
   if (place.audited === undefined) return [];
@@ -90,7 +110,7 @@ export async function obstacleAt(place: Place, caller: AnyCaller, granted: reado
   const user = caller?.kind === "user" ? caller : undefined;
   const { granting = [], limiting = [] } = user?.policies ?? {};
   const denying = deny && [...granting, ...limiting].find(({ statements }) => statements.includes(deny));
-  if (denying !== undefined) return `a Deny in ${denying.title.replace(/^The /, "the ")} limits it`;
+  if (denying !== undefined) return denying.lockout ?? `a Deny in ${denying.title.replace(/^The /, "the ")} limits it`;
   return user?.serviceAccount
     ? `a key never has more rights than its user ${user.name}`
     : "the policies do not allow it for all files";

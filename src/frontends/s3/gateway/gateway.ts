@@ -121,6 +121,8 @@ export interface GatewayAuthority {
   /** The name of an S3 key. It needs no answer from the cluster. */
   readonly nameOfKey: (accessKey: string) => string;
   readonly arrivalOf: Gateway["arrivalOf"];
+  /** The origins that may use buckets without CORS rules. */
+  readonly corsOrigins: readonly string[];
   /** Shows the cluster time (P59). */
   readonly clock: Runtime["clock"];
   /** Makes all gateways on the port forget the settings and policies of buckets that they have cached. */
@@ -196,6 +198,7 @@ export class Gateway {
       requestLog: this.requestLog,
       nameOfKey: (accessKey) => this.#parts.keys.get(accessKey)?.name ?? accessKey,
       clock: this.#parts.runtime.clock,
+      corsOrigins: this.#parts.corsOrigins ?? [],
       arrivalOf: (request, peer) => this.arrivalOf(request, peer),
       settingsChanged: async () => {
         this.#owners.forgetSettings();

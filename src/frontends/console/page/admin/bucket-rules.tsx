@@ -2,9 +2,10 @@
 
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
+import { andList } from "../../../../core/base/text.ts";
 import { typedPrefix } from "../../../../core/base/typed-path.ts";
 import { formatMany } from "../../../../core/base/units.ts";
-import type { Notification, ShownRule } from "../../models/admin-model.ts";
+import type { DefaultCors, Notification, ShownRule } from "../../models/admin-model.ts";
 import { ConfirmButton, Dialog } from "../common/dialog.tsx";
 import { Choice, changedFields, type Fields, Form, Input, type Question } from "../common/form.tsx";
 import { useNotice, Warnings } from "../common/notice.tsx";
@@ -23,11 +24,14 @@ interface RulesProps extends BucketProps {
   readonly heading: string;
   readonly about: string;
   readonly fields: (first: Fields) => ComponentChildren;
-  readonly question?: (fields: Fields) => Question | undefined;
+  /** `isFirst`: the bucket has no rule yet. */
+  readonly question?: (fields: Fields, isFirst: boolean) => Question | undefined;
+  /** What applies while the bucket has no rule, as a sentence. */
+  readonly withoutRules?: string;
 }
 
 function Rules(props: RulesProps) {
-  const { name, mayChange, call, heading, about } = props;
+  const { name, mayChange, call, heading, about, withoutRules } = props;
   const { answer, stale, failure, again } = useAnswer(name, () => ask<readonly ShownRule[]>(call, { name }));
   // A failure takes the place of the value, but must not close a form in which the user has typed.
   const rules = answer ?? stale;
@@ -38,8 +42,14 @@ function Rules(props: RulesProps) {
       {warnings?.length ? <small class="warning">{formatMany(warnings.length, "warning")}</small> : null}
     </p>
   ));
+  const none = (
+    <p key="none">
+      None<small>{withoutRules}</small>
+    </p>
+  );
+  const shown = items?.length === 0 && withoutRules !== undefined ? [none] : items;
   return (
-    <Setting label={heading} value={items && <Some items={items} max={1} />} failure={failure}>
+    <Setting label={heading} value={shown && <Some items={shown} max={1} />} failure={failure}>
       {rules && (mayChange || rules.length > 1) && (
         <DialogButton label={mayChange ? "Edit" : "Show"} title={heading} kind="bare" about={about}>
           <RuleList {...props} rules={rules} again={again} />
@@ -50,7 +60,7 @@ function Rules(props: RulesProps) {
 }
 
 function RuleList(props: RulesProps & { readonly rules: readonly ShownRule[]; readonly again: () => void }) {
-  const { name, mayChange, call, noun, fields, question, rules, again } = props;
+  const { name, mayChange, call, noun, fields, question, withoutRules, rules, again } = props;
   const [edited, edit] = useState<Partial<ShownRule>>();
   const [notice, say] = useNotice();
   const open = (rule: Partial<ShownRule>): void => {
@@ -94,6 +104,7 @@ function RuleList(props: RulesProps & { readonly rules: readonly ShownRule[]; re
                     onConfirm={() => remove(rule)}
                   >
                     <p>{rule.summary}</p>
+                    {rules.length === 1 && withoutRules && <p class="banner warning">This is the last rule. {withoutRules}</p>}
                   </ConfirmButton>
                 </span>
               )}
@@ -101,6 +112,7 @@ function RuleList(props: RulesProps & { readonly rules: readonly ShownRule[]; re
           ))}
         </ul>
       )}
+      {rules.length === 0 && withoutRules && <p>{withoutRules}</p>}
       <Warnings texts={rules.flatMap(({ warnings = [] }) => warnings)} />
       {mayChange && (
         <p>
@@ -111,7 +123,12 @@ function RuleList(props: RulesProps & { readonly rules: readonly ShownRule[]; re
       )}
       {edited !== undefined && (
         <Dialog title={edited.title === undefined ? `New ${noun}` : `Edit ${edited.title}`} onClose={() => close("")}>
-          <Form action="Save rule" onSubmit={save} question={question} onCancel={() => close("")}>
+          <Form
+            action="Save rule"
+            onSubmit={save}
+            question={(values) => question?.(values, rules.length === 0)}
+            onCancel={() => close("")}
+          >
             {fields(edited.fields ?? {})}
           </Form>
         </Dialog>
@@ -197,7 +214,24 @@ function lifecycleFields(first: Fields) {
   );
 }
 
+function formatDefault(origins: DefaultCors["origins"]): string {
+  if (origins === null) return "Without rules, a gateway's --cors-origin decides. By default, qdfs server allows all web sites.";
+  if (origins.length === 0) return "Without rules, no other web site may use the bucket from a browser.";
+  const sites = origins.includes("*") ? "all web sites" : andList(origins);
+  return `Without rules, ${sites} may use the bucket from a browser. What is not public still needs a key.`;
+}
+
 export function CorsSetting({ name, mayChange }: BucketProps) {
+  const { origins = null } = useAnswer(name, () => ask<DefaultCors>("default-cors", { name })).answer ?? {};
+  const question = (_: Fields, isFirst: boolean): Question | undefined => {
+    if (!isFirst || origins?.length === 0) return undefined;
+    return {
+      title: "Allow only what this rule names?",
+      action: "Save and apply",
+      children: <p>{formatDefault(origins)} The first rule ends that, so other web sites and methods are refused.</p>,
+      undo: "You can add more rules, or delete this one.",
+    };
+  };
   return (
     <Rules
       name={name}
@@ -207,6 +241,8 @@ export function CorsSetting({ name, mayChange }: BucketProps) {
       heading="CORS rules"
       about="CORS rules let other web sites use the bucket from a browser. The first rule that matches applies."
       fields={corsFields}
+      question={question}
+      withoutRules={formatDefault(origins)}
     />
   );
 }

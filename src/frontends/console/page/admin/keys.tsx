@@ -8,10 +8,12 @@ import { Loaded } from "../common/loaded.tsx";
 import { useNotice } from "../common/notice.tsx";
 import { ask, post, Refusal, useAnswer } from "../common/server.ts";
 import { useSession } from "../common/session.ts";
+import { signInAgain } from "../common/sign-in-notice.ts";
 import { Card, DialogButton } from "../common/summary.tsx";
 import { when } from "../common/times.ts";
 import { useSecretDialog } from "./secret-dialog.tsx";
 import { LIFETIMES, ServiceAccounts } from "./service-accounts.tsx";
+import { withWarning } from "./with-warning.ts";
 
 export function KeysView() {
   const {
@@ -51,10 +53,8 @@ export function KeysView() {
 function OwnSecret() {
   const change = async ({ repeated, ...fields }: Fields): Promise<void> => {
     if (repeated !== fields.secretKey) throw new Refusal("The two new secret keys differ.", "repeated");
-    const { warning } = await post<UsersChanged>("own-secret", {}, fields);
-    // The session has ended, so the sign-in form would replace a notice in the page.
-    if (warning !== undefined) alert(warning);
-    location.reload();
+    const changed = await post<UsersChanged>("own-secret", {}, fields);
+    signInAgain(withWarning("Your secret key is changed. Sign in with the new one.", changed));
   };
   return (
     <DialogButton

@@ -75,7 +75,8 @@ export function OneUser({ all, name, onChange }: EntryProps) {
     <>
       <SummaryHeader list={LISTS.user} icon="user" name={name} about="User">
         <Removal kind="user" name={name}>
-          Its secret key, its service accounts and its memberships are deleted with it. The objects that it has stored stay.
+          Its secret key, its service accounts, its memberships and its shares are deleted with it. The objects that it has stored
+          stay.
         </Removal>
         <DialogButton label="Check access" kind="main">
           <AccessCheck all={all} user={name} />
@@ -83,7 +84,13 @@ export function OneUser({ all, name, onChange }: EntryProps) {
       </SummaryHeader>
       <Cards>
         <Card heading="Permissions">
-          <Folders kind="user" name={name} groups={user.groups} revision={user.policies.join()} onChange={onChange} />
+          <Folders
+            kind="user"
+            name={name}
+            groups={user.groups}
+            revision={revisionOf([user, ...all.groups.filter((group) => user.groups.includes(group.name))])}
+            onChange={onChange}
+          />
           <Links of={name} heading="Policies" kind="policy" names={user.policies} all={namesOf(all.policies)} onChange={change} />
           <Links of={name} heading="Groups" kind="group" names={user.groups} all={namesOf(all.groups)} onChange={change} />
         </Card>
@@ -120,12 +127,12 @@ export function OneGroup({ all, name, onChange }: EntryProps) {
         about={`Group with ${formatMany(group.members.length, "member")}`}
       >
         <Removal kind="group" name={name} obstacle={group.members.length > 0 && "Remove its members first."}>
-          Its policies stay.
+          Its shares end. The policies that somebody has written stay.
         </Removal>
       </SummaryHeader>
       <Cards>
         <Card heading="Permissions">
-          <Folders kind="group" name={name} groups={[]} revision={group.policies.join()} onChange={onChange} />
+          <Folders kind="group" name={name} groups={[]} revision={revisionOf([group])} onChange={onChange} />
           <Links
             of={name}
             heading="Policies"
@@ -207,6 +214,11 @@ export function OnePolicy({ all, name, onChange }: EntryProps) {
   );
 }
 
+/** What the effect of grants depends on. */
+function revisionOf(holders: readonly UserListing["users" | "groups"][number][]): string {
+  return JSON.stringify(holders.map(({ name, isEnabled, policies }) => [name, isEnabled, policies]));
+}
+
 interface FoldersProps extends Omit<EntryProps, "all"> {
   readonly kind: "user" | "group";
   readonly groups: readonly string[];
@@ -221,7 +233,7 @@ function Folders({ kind, name, groups, revision, onChange }: FoldersProps) {
   const items = answer
     ?.filter((one) => (one.kind === kind ? one.name === name : one.kind === "group" && groups.includes(one.name)))
     .flatMap((holder) =>
-      holder.grants.map(({ path, level, obstacle }) => (
+      holder.grants.map(({ path, level, obstacle, absence }) => (
         <p key={holder.title + path}>
           <a href={routeOf("files", path.slice(0, -1))}>{path.slice(1, -1)}</a>
           <small class={obstacle && "warning"}>
@@ -229,6 +241,7 @@ function Folders({ kind, name, groups, revision, onChange }: FoldersProps) {
             {holder.kind !== kind && ` to the group ${holder.name}`}
             {obstacle && `, but ${obstacle}`}
           </small>
+          {absence && <small class="warning">{absence}</small>}
         </p>
       )),
     );

@@ -17,6 +17,7 @@ import { Loaded } from "../common/loaded.tsx";
 import { directoryOf, nameOf } from "../common/routes.ts";
 import { ask, FinalRefusal, post, Refusal, useAnswer } from "../common/server.ts";
 import { filesChanged } from "../common/signal.ts";
+import { accessOutlasting, useAccessEnding } from "../sharing/deleted-access.tsx";
 import { changesOfMove, MoveQuestion } from "../sharing/rename-access.tsx";
 import { useFolderRights } from "./folder-rights.ts";
 import { formatItems, startJob } from "./jobs.tsx";
@@ -87,6 +88,10 @@ function fateOf({ isInTrash }: Outcome): string {
   return isInTrash ? "in the trash" : isInTrash === null ? "deleted" : "permanently deleted";
 }
 
+function formatPeriod(ms: number): string {
+  return ms % DAY_MS === 0 ? formatMany(ms / DAY_MS, "day") : formatDuration(ms);
+}
+
 function undoOf(rules: readonly DeletionRule[]): string | null {
   if (rules.some(({ keeps }) => keeps === "nothing" || keeps === "unknown")) return null;
   const trashMs = rules.find(({ keeps }) => keeps === "trash")?.trashMs;
@@ -96,7 +101,7 @@ function undoOf(rules: readonly DeletionRule[]): string | null {
   ].join("");
   if (trashMs === undefined)
     return `You can restore it from the trash. Versioning keeps it until somebody deletes its versions.${sooner}`;
-  return `You can restore it from the trash for ${trashMs % DAY_MS === 0 ? formatMany(trashMs / DAY_MS, "day") : formatDuration(trashMs)}.${sooner}`;
+  return `You can restore it from the trash for ${formatPeriod(trashMs)}.${sooner}`;
 }
 
 /** Deletes exactly the versions that it has counted for the question. */
@@ -105,19 +110,23 @@ function DeleteDialog({ directory, entries, onClose, onStart }: ActionProps) {
   const { mayWrite, maySeeTrash } = useFolderRights(directory);
   // Each folder in the root folder is a bucket with its own settings.
   const folders = new Set(entries.map(({ path, isDirectory }) => (directory === "/" && isDirectory ? path : directory)));
+  const markers = entries.flatMap((entry) => (entry.isDirectory && isInBucket(storedName(entry)) ? storedName(entry) : []));
   const { answer, failure } = useAnswer("plan", async () => {
     const rules: DeletionRule[] = [];
     for (const path of folders) rules.push(await ask<DeletionRule>("keeping", { path }, { signal }));
     const isUnknown = rules.some(({ keeps }) => keeps === "unknown");
-    return { undo: undoOf(rules), isUnknown, all: await expanded(entries, signal) };
+    return { undo: undoOf(rules), isUnknown, all: await expanded(entries, signal), access: await accessOutlasting(markers) };
   });
+  const ending = useAccessEnding(markers, answer?.access);
   const title = `Delete ${subjectOf(entries)}?`;
   if (answer === undefined) return <Notice title={title} text={failure ?? "Counting the files …"} onClose={onClose} />;
   const { undo, isUnknown, all } = answer;
   const hasBuckets = entries.some(isBucket);
   const aboutBuckets = hasBuckets ? " A bucket is only emptied here, and keeps its settings." : "";
   if (all.length === 0) return <Notice title={title} text={`There are no files to delete.${aboutBuckets}`} onClose={onClose} />;
-  const confirm = (): void => {
+  const confirm = async (): Promise<void> => {
+    // The access ends first, so that neither a failure nor a closed tab leaves it behind without its folder.
+    await ending.end();
     const items = all.map(({ path, version }) => ({ path, version }));
     startJob({
       call: "remove-files",
@@ -133,7 +142,7 @@ function DeleteDialog({ directory, entries, onClose, onStart }: ActionProps) {
     <Confirmation
       title={title}
       action={undo === null ? "Delete permanently" : "Move to trash"}
-      undo={undo}
+      undo={undo && ending.endsAny ? `${undo} Restoring does not bring back the access that ends.` : undo}
       isDestructive
       onConfirm={confirm}
       onClose={onClose}
@@ -143,6 +152,7 @@ function DeleteDialog({ directory, entries, onClose, onStart }: ActionProps) {
         {isUnknown && " Your token may not read whether the bucket has a trash, so assume that it has none."}
         {undo === null && !isUnknown && (folders.size > 1 ? " Some of the buckets have no trash." : " There is no trash here.")}
       </p>
+      {ending.choices}
     </Confirmation>
   );
 }
@@ -172,7 +182,20 @@ export function NewFolderDialog({ directory, entries, onClose }: ActionProps) {
 }
 
 const ABOUT_MOVES =
-  "You can undo this by moving the files back. No file is replaced, and a folder is merged with one of the same name. Earlier versions that are kept stay with the old name.";
+  "You can undo this by moving the files back. No file is replaced, and a folder is merged with one of the same name.";
+
+/** What a file loses by a move. Its old name is treated like that of a deleted file. */
+function lossesOfMove({ keeps, trashMs, hasLifecycle, hasAutoPurge, hasObjectLock }: DeletionRule): string {
+  const fate = {
+    versions: `Versioning keeps them under the old name${hasLifecycle ? ", unless a lifecycle rule deletes them" : ""}.`,
+    trash: `They are erased after ${formatPeriod(trashMs)}${hasLifecycle || hasAutoPurge ? " or sooner" : ""}, even if you move the files back.`,
+    nothing: "This bucket keeps none.",
+    unknown: "They are erased like those of a deleted file.",
+  }[keeps];
+  const locks =
+    " A legal hold or a retention protects only the version under the old name. The moved file has no legal hold, and only its bucket's default retention.";
+  return `Earlier versions are not moved. ${fate}${hasObjectLock ? locks : ""}`;
+}
 
 interface MoveProps extends ActionProps {
   /** Called with the new path of the first entry, if all have been moved. */
@@ -226,16 +249,17 @@ async function planMove(props: MoveProps, signal: AbortSignal, newName: (entry: 
   return { changes: await changesOfMove(targets, signal), start };
 }
 
-interface MoveFormProps extends Pick<ActionProps, "entries" | "onClose"> {
+interface MoveFormProps extends Pick<ActionProps, "directory" | "entries" | "onClose"> {
   readonly action: "Rename" | "Move";
   readonly plan: (fields: Fields) => Promise<PlannedMove>;
   readonly children: ComponentChildren;
 }
 
 /** Starts the move at once, unless it changes who has access. */
-function MoveForm({ action, entries, plan, onClose, children }: MoveFormProps) {
+function MoveForm({ action, directory, entries, plan, onClose, children }: MoveFormProps) {
   const [pending, askAbout] = useState<PlannedMove>();
   const signal = useClosing();
+  const { answer: rule } = useAnswer(directory, () => ask<DeletionRule>("keeping", { path: directory }, { signal }));
   const begin = ({ start }: PlannedMove): void => {
     start();
     onClose();
@@ -251,6 +275,7 @@ function MoveForm({ action, entries, plan, onClose, children }: MoveFormProps) {
       <Form action={action} onSubmit={submit} onCancel={onClose}>
         {children}
         <p class="banner">{ABOUT_MOVES}</p>
+        <p class={rule?.hasObjectLock ? "banner warning" : "soft"}>{lossesOfMove(rule ?? { keeps: "unknown", trashMs: 0 })}</p>
       </Form>
       {pending && (
         <MoveQuestion
@@ -279,7 +304,7 @@ function RenameDialog(props: MoveProps) {
     return await planMove(props, signal, (entry) => storedName({ ...entry, path }));
   };
   return (
-    <MoveForm entries={entries} action="Rename" plan={rename} onClose={onClose}>
+    <MoveForm directory={directory} entries={entries} action="Rename" plan={rename} onClose={onClose}>
       <Input label="New name" name="name" first={nameOf(entries[0]?.path ?? "")} isRequired />
     </MoveForm>
   );
@@ -315,7 +340,7 @@ function MoveDialog(props: MoveProps) {
     return await planMove(props, signal, newName);
   };
   return (
-    <MoveForm entries={entries} action="Move" plan={move} onClose={onClose}>
+    <MoveForm directory={directory} entries={entries} action="Move" plan={move} onClose={onClose}>
       <label>
         Destination folder
         <input ref={field} value={typed} onInput={(event) => type(event.currentTarget.value)} autocapitalize="off" required />

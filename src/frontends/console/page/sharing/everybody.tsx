@@ -8,7 +8,6 @@ import { Loaded } from "../common/loaded.tsx";
 import { ask, post, type QueryState, useAnswer } from "../common/server.ts";
 import { PublicNote } from "./public.tsx";
 
-const NAMED_FOLDERS_MAX = 5;
 const NO_WAY_BACK = "To bring back what a policy or an ACL has granted, you would have to store it again.";
 
 export function usePublicAccess(marker: string): QueryState<PublicAccess> {
@@ -16,19 +15,12 @@ export function usePublicAccess(marker: string): QueryState<PublicAccess> {
 }
 
 function PublicSummary({ marker, access }: { readonly marker: string; readonly access: PublicAccess }) {
-  const { reach, sources, published, obstacle } = access;
-  const others = published.filter((path) => path !== marker).map((path) => path.slice(1, -1));
-  const more = others.length > NAMED_FOLDERS_MAX ? ["others"] : [];
+  const { reach, sources, obstacle } = access;
   return (
     <>
       <PublicNote name={marker} reach={reach} />
       {obstacle && <p class="banner warning">This was made public, but {obstacle}.</p>}
-      {sources.length > 0 && (
-        <small class="soft">
-          This comes from {andList(sources)}.
-          {others.length > 0 && ` Made public: ${andList([...others.slice(0, NAMED_FOLDERS_MAX), ...more])}.`}
-        </small>
-      )}
+      {sources.length > 0 && <small class="soft">This comes from {andList(sources)}.</small>}
     </>
   );
 }
@@ -81,15 +73,33 @@ export function closeBucket(name: string): PublicChoice {
   };
 }
 
+function closeFolder(marker: string): PublicChoice {
+  return {
+    title: `Make ${marker.slice(1, -1)} private?`,
+    action: "Make private",
+    children: <p>This takes back “Make public”. If something else also opens the folder, you will see that next.</p>,
+    undo: "You can make it public again at any time.",
+    save: () => post("public", { path: marker, public: "off" }),
+  };
+}
+
+/** The folders above and below this one that were made public. Some may have been deleted, so that they cannot be opened. */
+function otherFolders(marker: string, published: readonly string[]): readonly string[] {
+  return published.filter((path) => path !== marker && path.indexOf("/", 1) < path.length - 1);
+}
+
 function choicesFor(marker: string, { reach, published }: PublicAccess): readonly PublicChoice[] {
   const folder = marker.slice(1, -1);
   const [bucket = ""] = folder.split("/");
   const isPublished = published.includes(marker);
   const canPublish = !isPublished && reach.read !== "all";
+  const closeAll = { ...closeBucket(bucket), action: "Make the bucket private" };
   if (folder === bucket)
     return [
       ...(canPublish || exceedsReading(reach) ? [publishBucket(bucket, reach)] : []),
-      ...(isPublished || reachesAnything(reach) ? [closeBucket(bucket)] : []),
+      ...(isPublished || reachesAnything(reach)
+        ? [otherFolders(marker, published).length > 0 ? closeAll : closeBucket(bucket)]
+        : []),
     ];
   const publish: PublicChoice = {
     ...publishing(
@@ -98,37 +108,44 @@ function choicesFor(marker: string, { reach, published }: PublicAccess): readonl
     ),
     save: () => post("public", { path: marker, public: "on" }),
   };
-  const close: PublicChoice = {
-    title: `Make ${folder} private?`,
-    action: "Make private",
-    children: <p>This takes back “Make public”. If something else also opens the folder, you will see that next.</p>,
-    undo: "You can make it public again at any time.",
-    save: () => post("public", { path: marker, public: "off" }),
-  };
   const isOpenOtherwise = isPublished ? exceedsReading(reach) : reachesAnything(reach);
   return [
     ...(canPublish ? [publish] : []),
-    ...(isPublished ? [close] : []),
-    ...(isOpenOtherwise ? [{ ...closeBucket(bucket), action: "Make the bucket private" }] : []),
+    ...(isPublished ? [closeFolder(marker)] : []),
+    ...(isOpenOtherwise ? [closeAll] : []),
   ];
 }
 
 export function Everybody({ marker, onChange }: { readonly marker: string; readonly onChange: () => void }) {
   const read = usePublicAccess(marker);
+  const button = ({ save, ...question }: PublicChoice, path: string, key: number | string) => (
+    <ConfirmButton
+      key={key}
+      {...question}
+      label={question.action}
+      subject={path.slice(1, -1)}
+      onConfirm={() => save().finally(read.again).then(onChange)}
+    />
+  );
   const shown = (access: PublicAccess) => (
     <>
       <PublicSummary marker={marker} access={access} />
+      {otherFolders(marker, access.published).length > 0 && (
+        <ul class="list" aria-label="Public folders">
+          {otherFolders(marker, access.published).map((path) => (
+            <li key={path}>
+              <span>
+                {path.slice(1, -1)}
+                <small>Was made public</small>
+              </span>
+              {button(closeFolder(path), path, path)}
+            </li>
+          ))}
+        </ul>
+      )}
       <div class="row">
-        {choicesFor(marker, access).map(({ save, ...question }, index) => (
-          // A button that only changes its label keeps the focus.
-          <ConfirmButton
-            key={index}
-            {...question}
-            label={question.action}
-            subject={marker.slice(1, -1)}
-            onConfirm={() => save().finally(read.again).then(onChange)}
-          />
-        ))}
+        {/* With its index as the key, a button that only changes its label keeps the focus. */}
+        {choicesFor(marker, access).map((choice, index) => button(choice, marker, index))}
       </div>
     </>
   );

@@ -34,7 +34,8 @@ export function GrantFields({ hint }: { readonly hint?: string }) {
 }
 
 function Level() {
-  return <Choice label="Permission" name="level" options={Object.entries(LEVELS)} />;
+  const hint = "In a bucket with versioning, Read also gives deleted files and old versions. Write gives them in every bucket.";
+  return <Choice label="Permission" name="level" options={Object.entries(LEVELS)} hint={hint} />;
 }
 
 interface GrantsProps {
@@ -76,14 +77,14 @@ function GrantList({
     );
   const change = async ({ kind, name, title }: GranteeAccess, { path, level }: Fields): Promise<void> => {
     say("");
-    const { beyond } = await post<SavedGrant>("grant", { kind, name }, { path, level }).finally(again);
+    const { beyond, absence } = await post<SavedGrant>("grant", { kind, name }, { path, level }).finally(again);
     onChange?.();
     const rest = beyond && formatReach(beyond);
     const remark =
       rest === undefined
         ? " Its effect could not be checked."
         : rest && ` Other grants, policies or public access still let it ${rest}.`;
-    say(`The access of ${title} is ${level === "none" ? "removed" : "saved"}.${remark}`);
+    say(`The access of ${title} is ${level === "none" ? "removed" : "saved"}.${absence ? ` ${absence}` : ""}${remark}`);
   };
   const chosen = ({ who }: Fields) => all.find((one) => idOf(one) === (isFolder ? who : idOf(of)));
   const give = async (fields: Fields): Promise<void> => {
@@ -130,7 +131,7 @@ interface RowProps {
   readonly onRemove: () => Promise<void>;
 }
 
-function Row({ who, grant: { path, level, obstacle }, onRemove }: RowProps) {
+function Row({ who, grant: { path, level, obstacle, absence }, onRemove }: RowProps) {
   const folder = path.slice(1, -1);
   const subject = `the access${who ? ` of ${who}` : ""} to ${folder}`;
   return (
@@ -142,6 +143,7 @@ function Row({ who, grant: { path, level, obstacle }, onRemove }: RowProps) {
           {who && ` ${folder}`}
           {obstacle && `, but ${obstacle}`}
         </small>
+        {absence && <small class="warning">{absence}</small>}
       </span>
       <ConfirmButton
         label="Remove"
