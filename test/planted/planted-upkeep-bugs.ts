@@ -57,6 +57,7 @@ export const UPKEEP_BUGS: readonly UnitTestBug[] = [
   ]),
   ...disabledGuards("src/client/chunks/upload.ts", "test/client/announced-size.test.ts", [
     ["a put that cannot fit fills the disk", "needsRoomCheck(ports, newBytes)", "false", "cannot fit"],
+    ["a put that begins with zeros fills the disk", "index % ROOM_CHECK_CHUNKS === 0", "index === 0", "with compression"],
   ]),
   ...disabledGuards("src/frontends/buckets/windows.ts", "test/frontends/buckets/windows.test.ts", [
     ["a refused discard closes the window", "await this.#client.checkWritable(", "void (", "read-only copy refuses"],

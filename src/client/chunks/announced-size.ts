@@ -26,7 +26,7 @@ export interface SizePorts {
 const asked = new WeakMap<MapHolder, { readonly atMs: number; readonly roomBytes: Promise<number> }>();
 
 /**
- * `sizeBytes` is how much the upload stores at least. Puts need no SuperNode, so without an answer, everything fits.
+ * `sizeBytes` is how much the upload is still expected to store. Puts need no SuperNode, so without an answer, everything fits.
  * @throws QdfsError STORAGE_FULL
  */
 export async function requireRoom({ holder, runtime, superNodes }: SizePorts, path: Path, sizeBytes: number): Promise<void> {

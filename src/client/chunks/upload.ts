@@ -39,6 +39,9 @@ import { DirectPut, shardTargetOf } from "./direct-put.ts";
 import { KeepAlive } from "./keep-alive.ts";
 import { SINGLE_COPY_FACTOR, SLOTS_PER_CHUNK, type TransferLimits } from "./transfer-limits.ts";
 
+/** With compression, the room for the rest of a put is checked after this many chunks, since its beginning may shrink better. */
+const ROOM_CHECK_CHUNKS = 16;
+
 export interface UploadPorts extends SizePorts {
   readonly stores: ChunkStores;
   readonly limits: TransferLimits;
@@ -105,13 +108,15 @@ export async function upload(ports: UploadPorts, request: UploadRequest): Promis
     assert(chunkSizeBytes > inlineLimitBytes, "a chunk is larger than any inline content");
     const before = await prepareChunks(request);
     const newBytes = sizeHintBytes - (before.current?.sizeBytes ?? 0); // the current version may have the other chunks
-    if (needsRoomCheck(ports, newBytes)) await requireRoom(ports, request.path, newBytes);
+    // The space that compressed content needs is only known once some of it has been compressed.
+    const uncheckedBytes = map.policy.compress ? newBytes : 0;
+    if (uncheckedBytes === 0 && needsRoomCheck(ports, newBytes)) await requireRoom(ports, request.path, newBytes);
     reader.unread(beginning.subarray(0, filled));
     const chosenBytes = chunkSizeFor(
       request.fileHintBytes ?? sizeHintBytes,
       leastChunkBytes(ports, request, sizeHintBytes, before),
     );
-    return await new Uploading(ports, request, chosenBytes, before).run(reader, sizeHintBytes);
+    return await new Uploading(ports, request, chosenBytes, before).run(reader, sizeHintBytes, uncheckedBytes);
   } finally {
     await reader.close();
   }
@@ -247,7 +252,8 @@ class Uploading {
     this.#failed.catch(() => {});
   }
 
-  async run(reader: ContentReader, sizeHintBytes: number): Promise<UploadedContent> {
+  /** `uncheckedBytes` is the announced content whose room has to be checked while it is compressed. */
+  async run(reader: ContentReader, sizeHintBytes: number, uncheckedBytes: number): Promise<UploadedContent> {
     const { limits, runtime } = this.#ports;
     const sizes = { chunkSizeBytes: this.#chunkSizeBytes, sizeHintBytes };
     const filler = new ChunkFiller({ ...sizes, reader, memory: limits.memory, timers: runtime.timers, failed: this.#failed });
@@ -256,7 +262,7 @@ class Uploading {
     signal?.addEventListener("abort", onAbort);
     if (signal?.aborted) onAbort();
     try {
-      const { sizeBytes, checksum: whole } = await this.#sendAll(filler);
+      const { sizeBytes, checksum: whole } = await this.#sendAll(filler, uncheckedBytes);
       // A stream may still fail after its last byte, for example if its digest is wrong.
       if ((await Promise.race([reader.next(1), this.#failed])) !== undefined)
         throw new QdfsError("BAD_USAGE", `${this.#request.path} has more than the announced ${sizeBytes} bytes`);
@@ -285,11 +291,11 @@ class Uploading {
   }
 
   /** The checksum is undefined if it is that of the only chunk's stored bytes. */
-  async #sendAll(filler: ChunkFiller): Promise<{ sizeBytes: number; checksum: string | undefined }> {
+  async #sendAll(filler: ChunkFiller, uncheckedBytes: number): Promise<{ sizeBytes: number; checksum: string | undefined }> {
     let whole: StreamingChecksum | undefined;
     let ofOnlyChunk: string | undefined;
     const { needsChecksum = true, isSizeExact, sizeHintBytes } = this.#request;
-    let sizeBytes = 0;
+    let [sizeBytes, storedBytes] = [0, 0];
     for (let index = 0; ; index += 1) {
       await this.#acquireBuffer();
       const restBytes = isSizeExact && sizeHintBytes > sizeBytes ? sizeHintBytes - sizeBytes : Infinity;
@@ -309,6 +315,10 @@ class Uploading {
       };
       const isTried = isWorthCompressing(this.#ports.holder.map, bytes);
       const stored = isTried ? await compressInPlace(this.#ports, bytes, keepChecksum) : bytes;
+      storedBytes += stored.length;
+      const expectedBytes = stored.length + Math.floor((uncheckedBytes - sizeBytes) * (storedBytes / sizeBytes));
+      if (uncheckedBytes > 0 && index % ROOM_CHECK_CHUNKS === 0 && needsRoomCheck(this.#ports, expectedBytes))
+        await requireRoom(this.#ports, this.#request.path, expectedBytes);
       this.#note(this.#store(index, bytes.length, stored, buffer), bytes.length);
       if (isLast) break;
     }
