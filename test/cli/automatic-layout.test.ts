@@ -171,3 +171,14 @@ test("an old store's small chunks count as coded, also when a run is repeated du
   };
   expect([needed(old, 0), needed(target, 1_000), needed(target, 0)]).toEqual([1_500, 1_500, 3_000]);
 });
+
+test("what compression saves is not taken for small files that a code would shrink", () => {
+  const { map: coded } = store("aaaaaa", { code: { k: 4, m: 2 } }).client;
+  const target = { ...coded, policy: { ...coded.policy, n: 4, w: 3, r: 2 } };
+  const map = { ...target, storage: undefined };
+  const nodes = target.nodes.map((node) => ({ node, usedBytes: 1e9, freeBytes: DISK_BYTES }));
+  const needed = (sizes: { bytes: number; savedBytes?: number }) =>
+    estimateLayout(map, target, { nodes, files: 10, ...sizes }, { chunkBytes: 1e9, diskBytes: 3e9 }).neededBytes;
+  expect(needed({ bytes: 5e9 })).toBeLessThan(needed({ bytes: 1e9 }));
+  expect(needed({ bytes: 5e9, savedBytes: 4e9 })).toBe(needed({ bytes: 1e9 }));
+});

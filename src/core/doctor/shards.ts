@@ -3,6 +3,7 @@ import { typedName } from "../base/path.ts";
 import { shellCommand } from "../base/shell.ts";
 import { formatMany, formatSize } from "../base/units.ts";
 import { codeCommand } from "../cluster/capacity/code-advice.ts";
+import { storedBytesOf } from "../cluster/capacity/compression.ts";
 import { whyCodeDoesNotFit } from "../cluster/capacity/domains.ts";
 import { AUTO_COMMAND } from "../cluster/capacity/protection-advice.ts";
 import {
@@ -121,8 +122,8 @@ function changing({ status }: Observations): readonly DoctorFinding[] {
 
 function codeFits({ map, status }: Observations): readonly DoctorFinding[] {
   const code = map.storage ? undefined : fittingCode(map);
-  if (code === undefined || status === undefined || status.bytes < WORTH_CODING_BYTES) return [];
-  const saved = formatSize(Math.round(status.bytes * (map.policy.n - 1 - code.m / code.k)));
+  if (code === undefined || status === undefined || storedBytesOf(status) < WORTH_CODING_BYTES) return [];
+  const saved = formatSize(Math.round(storedBytesOf(status) * (map.policy.n - 1 - code.m / code.k)));
   const what = `the erasure code ${formatCode(code)} fits this cluster, and would free up to ${saved}`;
   return [codeFinding(code, what)];
 }

@@ -3,6 +3,7 @@
  * value of phase 1, so it needs the promises of all replicas. The file keeps what is intact: an older head of a replica that was
  * behind, or else its archived versions (P67).
  */
+import { sumBy } from "../../core/base/arithmetic.ts";
 import { codeOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { archivedName, archivedVersionIn, isInternalName, isWritableWhenFull } from "../../core/base/register-name.ts";
@@ -12,6 +13,7 @@ import { fromArchive, lastNumber, olderWith } from "../../core/register/archived
 import { isDamagedEverywhere, newestIntact } from "../../core/register/damaged-head.ts";
 import { absentHead, isInline } from "../../core/register/head.ts";
 import { readableHead } from "../../core/wire/codec.ts";
+import { savedBytesOf } from "../../core/wire/extents.ts";
 import type { Configuration, GiveUpReply, Head, Version } from "../../core/wire/generated/messages.ts";
 import { pathPages, type Source } from "../replica/store-pages.ts";
 import { Attempt } from "./attempt.ts";
@@ -113,16 +115,26 @@ async function fromArchivedVersions(parts: Parts, path: Path): Promise<Replaceme
       throw error;
     }
     const ranges = numbers[0] === undefined ? [] : [numbers[0], number - 1];
-    const storedBytes = numbers.reduce((sum, one) => sum + (sizes.get(one) ?? 0), 0);
-    return { head: { ...NOTHING.head, current, older: olderWith(number, number, ranges, storedBytes) }, contents };
+    const sumOf = (field: keyof ArchivedSize): number => sumBy(numbers, (one) => sizes.get(one)?.[field] ?? 0);
+    const older = olderWith(number, number, ranges, sumOf("sizeBytes"), sumOf("savedBytes"));
+    return { head: { ...NOTHING.head, current, older }, contents };
   }
   return NOTHING;
 }
 
+interface ArchivedSize {
+  readonly sizeBytes: number;
+  readonly savedBytes: number;
+}
+
+function sizeOf(version: Version): ArchivedSize {
+  return { sizeBytes: version.sizeBytes, savedBytes: savedBytesOf(version) };
+}
+
 /** The sizes of a file's archived versions by their numbers. Those that are damaged everywhere are given up, too. */
-async function archivedSizes(parts: Parts, path: Path): Promise<ReadonlyMap<number, number>> {
+async function archivedSizes(parts: Parts, path: Path): Promise<ReadonlyMap<number, ArchivedSize>> {
   const { archive, replica, store } = parts;
-  const sizes = new Map<number, number>();
+  const sizes = new Map<number, ArchivedSize>();
   for await (const page of pathPages(parts, { prefix: archivedName(path, 0).replace(/0+$/, "") })) {
     for (const register of page) {
       const number = archivedVersionIn(register, path);
@@ -130,7 +142,7 @@ async function archivedSizes(parts: Parts, path: Path): Promise<ReadonlyMap<numb
       if (number === undefined || row === undefined) continue;
       const head = readableHead(row.head);
       if (head === undefined) await giveUp(parts, register);
-      sizes.set(number, head?.current.sizeBytes ?? 0);
+      sizes.set(number, sizeOf((head ?? NOTHING.head).current));
     }
   }
   // This replica may have missed registers at either end.
@@ -139,7 +151,7 @@ async function archivedSizes(parts: Parts, path: Path): Promise<ReadonlyMap<numb
     for (let number = (numbers.at(step > 0 ? -1 : 0) ?? 0) + step; number > 0; number += step) {
       const stored = await archive.stored(path, number);
       if (stored === undefined) break;
-      sizes.set(number, stored.sizeBytes);
+      sizes.set(number, sizeOf(stored));
     }
   }
   return sizes;

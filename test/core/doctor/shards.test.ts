@@ -91,6 +91,9 @@ test("a code is suggested if it fits, and there is much to save", () => {
   expect(found(observationsOf({ nodes: 6, ...large }), "code-fits")).toMatchObject({
     fix: [expect.stringContaining("--dry-run"), "qdfs storage set 4+2"],
   });
+  const plain = observationsOf({ nodes: 6, ...large });
+  const compressed = { ...plain, status: { ...plain.status, savedBytes: 0.8 * plain.status.bytes } };
+  expect(found(compressed, "code-fits")?.what).toMatch(/ 30(\.0)? GiB/);
   expect(found(observationsOf({ nodes: 3, ...large }), "code-fits")).toBeUndefined();
   expect(found(observationsOf({ nodes: 6 }), "code-fits")).toBeUndefined();
 });

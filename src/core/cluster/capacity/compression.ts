@@ -9,6 +9,11 @@ export function withCompressFlag(policy: Policy, compress: boolean | undefined):
   return compress === undefined || compress === policy.compressFlag ? policy : { ...policy, compress, compressFlag: compress };
 }
 
+/** One copy of the current files, after compression. */
+export function storedBytesOf({ bytes = 0, savedBytes = 0 }: Partial<Pick<StatusReply, "bytes" | "savedBytes">>): number {
+  return bytes - savedBytes;
+}
+
 /** Undefined if compression is off, and no current file is compressed. */
 export function formatCompression({ policy, bytes, savedBytes = 0 }: StatusReply): string | undefined {
   if (savedBytes === 0) return policy.compress ? "compression is on, and has made no current file smaller" : undefined;

@@ -1,14 +1,16 @@
 /** Whether a put can fit into the cluster, if automatic purging takes all that it may (P60). In doubt, it can. Pure. */
 import { sumBy } from "../../base/arithmetic.ts";
 import { type ClusterMap, NodeState, type StatusReply } from "../../wire/generated/messages.ts";
+import { storedBytesOf } from "./compression.ts";
 import { diskBytesPerByte } from "./storage.ts";
 import { holdableBytesOf, roomBytesOf } from "./total-space.ts";
 import { fittingBytesOf } from "./usable-space.ts";
 
-export type SpaceStatus = Pick<StatusReply, "nodes" | "bytes" | "garbage" | "storage">;
+export type SpaceStatus = Pick<StatusReply, "nodes" | "bytes" | "savedBytes" | "garbage" | "storage">;
 
 /** `oldBytes` is what the trash and the old versions take on all disks. It is infinite if that is unknown. */
-export function largestPutBytes(map: ClusterMap, { nodes, bytes, garbage, storage }: SpaceStatus, oldBytes: number): number {
+export function largestPutBytes(map: ClusterMap, status: SpaceStatus, oldBytes: number): number {
+  const { nodes, garbage, storage } = status;
   const heard = nodes.filter(({ node, usedBytes, freeBytes }) => node.state !== NodeState.DOWN && usedBytes + freeBytes > 0);
   if (heard.length === 0) return Number.POSITIVE_INFINITY;
   const usedBytes = sumBy(heard, (node) => node.usedBytes);
@@ -20,5 +22,5 @@ export function largestPutBytes(map: ClusterMap, { nodes, bytes, garbage, storag
     oldBytes + (garbage?.orphanBytes ?? 0) + (garbage?.uploadBytes ?? 0) + (storage?.k ? storage.copyBytes : 0);
   const byOldData = compression * fittingBytesOf(map, heard, roomBytesOf) + leavingBytes / diskBytesPerByte(map);
   const wholeBytes = compression * fittingBytesOf(map, heard, holdableBytesOf);
-  return Math.floor(Math.min(wholeBytes, Math.max(byOldData, wholeBytes - bytes)));
+  return Math.floor(Math.min(wholeBytes, Math.max(byOldData, wholeBytes - storedBytesOf(status))));
 }

@@ -21,6 +21,7 @@ import { type Move, movesOf, withChangesEnded } from "../map/rebalance-plan.ts";
 import { deadOf, placeable } from "../map/standing.ts";
 import { upIn } from "../map/up-nodes.ts";
 import { ADDING_GUIDE } from "./adding-guide.ts";
+import { storedBytesOf } from "./compression.ts";
 import {
   bytesBeforePurging,
   bytesOnDisk,
@@ -175,10 +176,10 @@ export function growthByRecoding(map: ClusterMap, target: ClusterMap, chunkBytes
 export function estimateLayout(
   map: ClusterMap,
   target: ClusterMap,
-  status: { readonly nodes: readonly DiskReport[] } & Partial<Pick<StatusReply, "storage" | "files" | "bytes">>,
+  status: { readonly nodes: readonly DiskReport[] } & Partial<Pick<StatusReply, "storage" | "files" | "bytes" | "savedBytes">>,
   { chunkBytes = 0, diskBytes = 0 }: Pick<SetStorageReply, "chunkBytes" | "diskBytes">,
 ): { readonly usedBytes: number; readonly neededBytes: number; readonly shortages: readonly Shortage[] } {
-  const { nodes: reports, storage, files = 0, bytes = 0 } = status;
+  const { nodes: reports, storage, files = 0 } = status;
   const known = reporting(map, reports);
   const codesMore = Boolean(target.storage?.codesSmallFiles && !map.storage?.codesSmallFiles);
   // With a time that the owner has chosen, the copies stay even on a full disk, so there must be room for them.
@@ -188,7 +189,8 @@ export function estimateLayout(
   const rowBytes = Math.max(0, sumBy(known, logicalBytesOf) - diskBytes) / map.policy.n;
   const [piecesNow, piecesThen] = [thinPiecesOf(map), thinPiecesOf(target)];
   // At least this much content is in rows that are large enough to be thinned, however the sizes of the files are spread.
-  const thinBytes = Math.max(0, Math.min(bytes - chunkBytes, rowBytes * piecesNow) - files * thinBytesMin(map.policy));
+  const inlineBytes = Math.min(storedBytesOf(status) - chunkBytes, rowBytes * piecesNow);
+  const thinBytes = Math.max(0, inlineBytes - files * thinBytesMin(map.policy));
   const savedBytes = thinBytes * Math.max(0, 1 / piecesNow - 1 / piecesThen);
   const copiedBytes = rowBytes + thickeningBytes(map, target, rowBytes) - savedBytes + smallBytes;
   const largeBytes = Math.max(0, chunkBytes - smallBytes);

@@ -1,9 +1,10 @@
 /** Records and content that no replica has: who names them, and what a restore brings back. In memory. */
 import { expect, test } from "bun:test";
+import { sumBy } from "../../../../src/core/base/arithmetic.ts";
 import { archivedName } from "../../../../src/core/base/register-name.ts";
 import { headline } from "../../../../src/core/doctor/headline.ts";
 import { recordFindings } from "../../../../src/core/doctor/records.ts";
-import { chunksOf } from "../../../../src/core/wire/extents.ts";
+import { chunksOf, storedSizeOf } from "../../../../src/core/wire/extents.ts";
 import { isShardName } from "../../../../src/core/wire/stripe.ts";
 import { restoreStore } from "../../../../src/host/backup/restore/restore.ts";
 import { codeFrom } from "../../../support/refusal.ts";
@@ -219,6 +220,17 @@ test("giving up a record that is lost makes the archived versions readable again
   expect(await site.until(site.client.records.giveUp("/docs/never"))).toEqual({ changed: false, version: 0 });
   expect(await site.restore()).toMatchObject({ versions: 7, failures: [] });
   expect(await site.until(site.client.records.giveUp(PATH))).toEqual({ changed: false, version: 17 });
+});
+
+test("giving up a record keeps what compression saves of its archived versions", async () => {
+  const site = await savedSite(0, { ...ONE, compress: true });
+  for (let count = 0; count < 17; count++) await site.put(PATH, `${count} `.repeat(1_000));
+  site.damage((rows) => rows.damageHead(PATH));
+  await site.until(site.client.records.giveUp(PATH));
+  site.runtime.advance(1_000);
+  const versions = await site.versions();
+  expect(versions.length).toBeGreaterThan(1);
+  expect((await site.until(site.client.usage(PATH))).storedBytes).toBe(sumBy(versions, storedSizeOf));
 });
 
 test.each(["loseFile", "damageHead"])("after %s, the doctor's first line does not call all files readable", async (fault) => {
