@@ -15,12 +15,14 @@ import { spaceOf } from "../../../src/datanode/garbage/auto-purge/low-space.ts";
 import { ReadTimes } from "../../../src/datanode/garbage/auto-purge/read-times.ts";
 import { ReclaimService } from "../../../src/datanode/garbage/auto-purge/reclaim-service.ts";
 import { UndeliveredChanges } from "../../../src/datanode/garbage/auto-purge/undelivered.ts";
+import { downloadGraceMs } from "../../../src/datanode/garbage/chunks/chunk-release.ts";
 import { ACCEPT_MS, RecentPuts } from "../../../src/datanode/garbage/chunks/recent-puts.ts";
 import { UnfinishedPuts } from "../../../src/datanode/garbage/chunks/unfinished-puts.ts";
 import { codeFrom } from "../../support/refusal.ts";
 import { answerInstead, collectingCluster, HOUR_MS, MINUTE_MS, newChunk, VERSIONED } from "./collecting-cluster.ts";
 
 const UPLOAD = "00112233aabbccdd";
+const MAPS = { map: { policy: { chunkSizeBytes: 4 * MIB } } };
 const silence = () => Promise.reject(new QdfsError("DEADLINE", "no answer"));
 const versionOf = (version: number, more = {}) => ({
   ...NO_VERSION,
@@ -112,6 +114,7 @@ test.each([
   const collect = mock();
   const dropped = new DroppedChunks({
     runtime,
+    maps: MAPS,
     store: { rowsOfChunk: () => [] },
     orphans: { collectOrDefer: collect, recentPuts: { of: () => stage && { stage, quietMs: runtime.clock.monotonicMs() } } },
     release: { isScheduled: () => isScheduled, keptAliveAtMs: () => -Infinity },
@@ -127,6 +130,25 @@ test.each([
     );
   }
   expect(collect).toHaveBeenCalledTimes(count);
+});
+
+test("unnamed chunks that are compressed stay for as long as a download of their content may take", async () => {
+  const [runtime, collect] = [new FakeRuntime(), mock()];
+  const dropped = new DroppedChunks({
+    runtime,
+    maps: MAPS,
+    orphans: { collectOrDefer: collect, recentPuts: { of: () => ({ stage: "finished" }) } },
+    store: { rowsOfChunk: () => [] },
+    release: { isScheduled: () => false },
+  });
+  const rows = [{ chunk: `${UPLOAD}-250`, owner: "/f", sizeBytes: MIB / 2 }];
+  for (const spanMs of [0, downloadGraceMs(1_000 * MIB), MINUTE_MS]) {
+    expect(collect).not.toHaveBeenCalled();
+    runtime.advance(spanMs);
+    dropped.beginScan({ isFull: false });
+    await dropped.examine({ key: "", owner: "/f", rows }, headOf(versionOf(2)));
+  }
+  expect(collect).toHaveBeenCalledTimes(1);
 });
 
 test("a put keeps its chunks on a full disk for as long as its keep-alives arrive", async () => {

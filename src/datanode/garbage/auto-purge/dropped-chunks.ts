@@ -134,13 +134,15 @@ export class DroppedChunks {
   }
 
   #isDroppedDue(group: Group, head: Head, put: RecentPut | undefined): boolean {
-    const { runtime } = this.#parts;
+    const { runtime, maps } = this.#parts;
     const { key, rows } = group;
     const nowMs = runtime.clock.monotonicMs();
     const known = this.#watched.get(key) ?? this.#before.get(key) ?? { sinceMs: nowMs, sizeBytes: 0 };
+    // A download takes time for the content, and a compressed chunk is shorter than that.
+    const { chunkSizeBytes } = maps.map.policy;
     const sizeBytes = Math.max(
       known.sizeBytes,
-      ...rows.map((row) => row.sizeBytes * (partsOfId(row.chunk).index + 1)),
+      ...rows.map((row) => row.sizeBytes + partsOfId(row.chunk).index * Math.max(row.sizeBytes, chunkSizeBytes)),
       ...versionsOf(head).map((version) => version.sizeBytes),
     );
     const dueMs = known.sinceMs + Math.max(downloadGraceMs(sizeBytes), put ? 0 : S3_SILENT_MS);
