@@ -47,11 +47,16 @@ export function fitsAsPrevious(history: readonly Version[], current: Version): b
   return headCodec.encode(head).length <= WITH_PREVIOUS_BYTES_MAX + extraHeadBytes(head);
 }
 
+/** Whether replicas can be given this head. `sizeBytes` is its encoded size. */
+export function fitsHead(head: Head, sizeBytes: number = headCodec.encode(head).length): boolean {
+  return sizeBytes <= HEAD_BYTES_MAX + extraHeadBytes(head);
+}
+
 /**
  * A head may exceed HEAD_BYTES_MAX by the envelopes and the compressed sizes of its two newest contents, so that any two objects
  * still fit.
  */
-export function extraHeadBytes({ current, history }: Pick<Head, "current" | "history">): number {
+function extraHeadBytes({ current, history }: Pick<Head, "current" | "history">): number {
   const previous = history.find(({ tombstone }) => !tombstone);
   return extraBytesOf(current) + (previous === undefined ? 0 : extraBytesOf(previous));
 }

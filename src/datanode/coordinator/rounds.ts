@@ -15,7 +15,7 @@ import { broughtBy } from "../../core/register/combined.ts";
 import type { BallotCounter } from "../../core/register/counter.ts";
 import { stillHolds } from "../../core/register/erased.ts";
 import { absentHead, isInline } from "../../core/register/head.ts";
-import { extraHeadBytes } from "../../core/register/history-room.ts";
+import { fitsHead } from "../../core/register/history-room.ts";
 import {
   type FoldedPrepare,
   type OnAccept,
@@ -281,7 +281,7 @@ function decoded(path: Path, head: Uint8Array): Head {
  */
 export function encodeValue(head: Head, brought: readonly (Uint8Array | null)[]): Value {
   const bytes = headCodec.encode(head);
-  if (bytes.length > HEAD_BYTES_MAX + extraHeadBytes(head)) {
+  if (!fitsHead(head, bytes.length)) {
     throw new QdfsError("BAD_REQUEST", `the file's head would have ${bytes.length} bytes, at most ${HEAD_BYTES_MAX} are allowed`);
   }
   const isComplete = brought.every((content) => content !== null);

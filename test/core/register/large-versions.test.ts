@@ -4,14 +4,13 @@ import { expect, test } from "bun:test";
 import { archivedName } from "../../../src/core/base/register-name.ts";
 import { LOCK } from "../../../src/core/cluster/retention/locks.ts";
 import { keptPeriods } from "../../../src/core/cluster/retention/mirror-keep.ts";
-import { CHUNK_BYTES_MAX, CHUNKS_MAX, HEAD_BYTES_MAX, KEY_ENVELOPE_BYTES_MAX, MIB, PARTS_MAX } from "../../../src/core/limits.ts";
+import { CHUNK_BYTES_MAX, CHUNKS_MAX, KEY_ENVELOPE_BYTES_MAX, MIB, PARTS_MAX } from "../../../src/core/limits.ts";
 import { archivedBelow } from "../../../src/core/register/archived.ts";
 import { KEY_ENVELOPE } from "../../../src/core/register/customer-key.ts";
 import { decide } from "../../../src/core/register/decide.ts";
 import { absentHead, NO_VERSION } from "../../../src/core/register/head.ts";
 import { archiving, versionsBeyondRetention } from "../../../src/core/register/history.ts";
-import { extraHeadBytes, reducedVersionCount } from "../../../src/core/register/history-room.ts";
-import { headCodec } from "../../../src/core/wire/codec.ts";
+import { fitsHead, reducedVersionCount } from "../../../src/core/register/history-room.ts";
 
 const REMOVE = { remove: { by: "" } };
 
@@ -43,7 +42,7 @@ function keptAfter(changes, { periods = [], keepVersions = 10, path = "/f", rand
     const leaving = versionsBeyondRetention(head, keepVersions, periods);
     const decision = decide(head, { path, operation, ...change }, { keepVersions, keepSinceMs: 0, nowMs: at + 1 }, { periods });
     head = archiving(decision.head, leaving);
-    expect(headCodec.encode(head).length).toBeLessThanOrEqual(HEAD_BYTES_MAX + extraHeadBytes(head));
+    expect(fitsHead(head)).toBe(true);
   }
   return [...head.history.map(({ version }) => version), ...archivedBelow(head, Number.POSITIVE_INFINITY)];
 }
