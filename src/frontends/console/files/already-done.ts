@@ -45,9 +45,9 @@ export const isRemoved: DoneCheck = async (unchecked, { path, version }) => {
   return { isInTrash: content?.tombstone === false ? null : false };
 };
 
-/** The file is back with the content that it had before its deletion. */
+/** The file is back with the content and the time that it had before its deletion. An upload has a time of its own. */
 export const isRestored: DoneCheck = async (unchecked, { path }) => {
   const [current, end, before] = await keptVersions(await unchecked.permit(onObject("GetObject", path)), path, { limit: 3 });
   const isBack = current?.tombstone === false && end?.tombstone && before?.tombstone === false;
-  return isBack && current.checksum !== "" && current.checksum === before.checksum ? {} : undefined;
+  return isBack && current.checksum === before.checksum && current.modifiedAtMs === before.modifiedAtMs ? {} : undefined;
 };
