@@ -89,7 +89,11 @@ async function* measureLoads(
   { mib, seconds, settleMs }: Readonly<Record<"mib" | "seconds" | "settleMs", number>>,
 ): AsyncGenerator<{ readonly row: string; readonly values: Record<string, number> }> {
   // The first requests of a server also load and compile its code.
-  for (const sizeBytes of SIZES) await server.client.put(`warm-up/${sizeBytes}.log`, Buffer.alloc(sizeBytes, "warm-up"));
+  for (const sizeBytes of SIZES) {
+    const keyOf = (index: number): string => `warm-up/${sizeBytes}/${index}.log`;
+    await cpuMsOfEach(server, seconds, (index) => server.client.put(keyOf(index), cutOut(kinds[0].pool, sizeBytes)));
+    await cpuMsOfEach(server, seconds, () => server.client.download(keyOf(0)));
+  }
   await Bun.sleep(settleMs);
   for (const sizeBytes of SIZES)
     for (const { name, extension, pool } of kinds) {

@@ -5,6 +5,7 @@ import { RESERVE_FILE } from "../../../adapters/storage/files/reserve.ts";
 import { assert } from "../../../core/base/errors.ts";
 import { planProtection } from "../../../core/cluster/capacity/protection.ts";
 import { formatCode } from "../../../core/cluster/capacity/storage.ts";
+import { formatQuorumSpec } from "../../../core/cluster/quorum/quorum-spec.ts";
 import { freePort } from "../../free-port.ts";
 import { BINARY } from "../../repository.ts";
 import { runCommand } from "../../run-command.ts";
@@ -113,10 +114,10 @@ async function start(setup: Setup, count: number, flags: readonly string[], vari
   return { daemon, client, disks, lastDisk, storedBytes: () => storedBytesOn(lastPath), startWithEmptyDisk };
 }
 
-/** The storage that a start without flags chooses for so many disks. Directories of one file system would keep copies. */
+/** The layout that a start without flags chooses for so many disks. Directories of one file system would keep three copies. */
 export function defaultStorageFlags(disks: number): readonly string[] {
-  const [code] = planProtection(Array.from({ length: disks }, () => ({ hostId: "own" }))).codes;
-  return code ? ["--storage", formatCode(code)] : [];
+  const { codes, quorum } = planProtection(Array.from({ length: disks }, () => ({ hostId: "own" })));
+  return codes[0] ? ["--storage", formatCode(codes[0]), "--quorum", formatQuorumSpec(quorum)] : [];
 }
 
 export function directoryOf({ dataDir }: Setup, number: number): string {
