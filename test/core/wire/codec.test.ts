@@ -63,6 +63,7 @@ const MAY_BE_ABSENT = new Set([
   "Reclaim.replacedAfter",
   "Reclaimed.replaced",
   "Remove.moved",
+  "ReportPortsRequest.gateway",
   "UsageReply.oldNames",
   "SequenceAt.clock",
   "SequenceAt.heard",
