@@ -112,6 +112,11 @@ export function parseCount(text: string, flag: string, min: number, max: number 
   throw new QdfsError("BAD_USAGE", `${flag} takes a whole number ${bounds}, not ${JSON.stringify(text)}`, { flag, value: text });
 }
 
+/** The value of decimal digits, and NaN for any other text. `Number` would also read `0x10`, `1e2`, and nothing as 0. */
+export function wholeNumber(text = ""): number {
+  return /^\s*\+?\d+\s*$/.test(text) ? Number(text) : Number.NaN;
+}
+
 /** The longest name that the DNS allows. */
 const HOST_CHARS_MAX = 253;
 

@@ -6,7 +6,7 @@ import * as v from "valibot";
 import type { Client } from "../../client/client.ts";
 import type { DoubtOptions, VersionId } from "../../client/objects.ts";
 import type { FileVersion } from "../../client/types.ts";
-import { type RetryPolicy, retry } from "../../core/base/concurrency/retry.ts";
+import { again, type RetryPolicy, retry } from "../../core/base/concurrency/retry.ts";
 import { codeOf, lostRace, QdfsError } from "../../core/base/errors.ts";
 import { ifUnchanged } from "./unchanged.ts";
 
@@ -95,12 +95,18 @@ export class StoredValue<Value> {
     change: (before: Value | undefined) => After | Promise<After>,
     options: UpdateOptions = {},
   ): Promise<After> {
-    return retry<After>({ limit: UPDATE_TRIES_MAX, on: lostRace, ...options }, async () => {
+    return retry<After>({ limit: UPDATE_TRIES_MAX, ...options }, async () => {
       // A value in doubt may still be undone, so it must not make a change look as if it were stored already (P73).
       const before = await this.read(options.timeoutMs, { acceptsDoubt: false });
       const after: After = await change(before?.value);
-      if (after !== undefined && after !== before?.value) await this.replace(before, after, options);
-      return after;
+      try {
+        if (after !== undefined && after !== before?.value) await this.replace(before, after, options);
+        return after;
+      } catch (error) {
+        // Only the write can lose a race. A refusal by `change` is final, even if it has the same code.
+        if (!lostRace(error)) throw error;
+        return again(error);
+      }
     });
   }
 }

@@ -139,12 +139,13 @@ async function bucketsAsFolder({ rights }: UncheckedRequest, begin: string): Pro
   return { entries, next: "", incomplete: "" };
 }
 
-export function shownEntry({ path, directory, sizeBytes, version, modifiedAtMs, by }: ListEntry): Entry {
-  return { path, isDirectory: directory, sizeBytes, version, changedAtMs: modifiedAtMs, by };
+/** The time is S3's LastModified, which a move or a restore renews. */
+export function shownEntry({ path, directory, sizeBytes, version, writtenAtMs, by }: ListEntry): Entry {
+  return { path, isDirectory: directory, sizeBytes, version, changedAtMs: writtenAtMs, by };
 }
 
-function shownName({ name, sizeBytes, version, modifiedAtMs }: NameEntry): Entry {
-  return { path: name, isDirectory: name.endsWith("/"), sizeBytes, version, changedAtMs: modifiedAtMs, by: "" };
+function shownName({ name, sizeBytes, version, writtenAtMs }: NameEntry): Entry {
+  return { path: name, isDirectory: name.endsWith("/"), sizeBytes, version, changedAtMs: writtenAtMs, by: "" };
 }
 
 /** Describes the current version of a file. @throws QdfsError NOT_FOUND */

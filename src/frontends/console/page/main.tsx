@@ -2,6 +2,7 @@
 import { render } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Session, Status } from "../models/model.ts";
+import { AskedConfirmation } from "./common/dialog.tsx";
 import { guardGestures } from "./common/gestures.ts";
 import { Loaded } from "./common/loaded.tsx";
 import { askOnce, resumeReads, useAnswer } from "./common/server.ts";
@@ -50,6 +51,7 @@ function Page({ refusal }: { readonly refusal: SignOnFailure | undefined }) {
     <SessionContext.Provider value={session}>
       <Frame status={status} isStale={failure !== undefined} view={BELOW[shown] ?? shown} place={placeOf(view, rest)}>
         <Loaded from={look}>{() => <View status={status} view={shown} about={isShown ? rest.join("/") : ""} />}</Loaded>
+        <AskedConfirmation />
       </Frame>
     </SessionContext.Provider>
   );

@@ -3,6 +3,7 @@
 import type { Part } from "../../../client/files/multipart.ts";
 import type { FileVersion } from "../../../client/types.ts";
 import { lostRace } from "../../../core/base/errors.ts";
+import { wholeNumber } from "../../../core/base/units.ts";
 import { PARTS_MAX } from "../../../core/limits.ts";
 import { hasCustomerKey, KEY_ENVELOPE } from "../../../core/register/customer-key.ts";
 import type { Version } from "../../../core/wire/generated/messages.ts";
@@ -57,7 +58,7 @@ interface Named {
 }
 
 function namedParts(sent: XmlNode): readonly Named[] {
-  const named = sent.all("Part").map((element) => ({ number: Number(element.textOf("PartNumber")), element }));
+  const named = sent.all("Part").map((element) => ({ number: wholeNumber(element.textOf("PartNumber")), element }));
   if (named.some(({ number }) => !Number.isInteger(number) || number < 1 || number > PARTS_MAX))
     throw new S3Error("InvalidPart", `Each part needs a PartNumber from 1 to ${PARTS_MAX}.`);
   if (named.length === 0 || named.length > PARTS_MAX)

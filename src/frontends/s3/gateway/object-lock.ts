@@ -1,5 +1,6 @@
 /** Shows and changes the object lock of buckets, and the locks of their versions. */
 
+import { wholeNumber } from "../../../core/base/units.ts";
 import { requestedLock } from "../../../core/bucket-settings/binding.ts";
 import type { ObjectLock } from "../../../core/bucket-settings/settings.ts";
 import { LOCK } from "../../../core/cluster/retention/locks.ts";
@@ -45,7 +46,9 @@ export function objectLockIn(sent: XmlNode): ObjectLock {
   const mode = checkedMode(retention.textOf("Mode"));
   const [days, years] = ["Days", "Years"].map((name) => retention.textOf(name));
   if ((days === undefined) === (years === undefined)) throw new S3Error("MalformedXML", "Either Days or Years is needed.");
-  return days === undefined ? defaultRetention(mode, Number(years), "years") : defaultRetention(mode, Number(days), "days");
+  return days === undefined
+    ? defaultRetention(mode, wholeNumber(years), "years")
+    : defaultRetention(mode, wholeNumber(days), "days");
 }
 
 /** @throws S3Error InvalidRetentionPeriod */

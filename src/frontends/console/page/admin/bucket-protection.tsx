@@ -1,11 +1,11 @@
 /** The default retention and the policy of a bucket. */
 
 import { useEffect } from "preact/hooks";
-import { formatMany } from "../../../../core/base/units.ts";
+import { formatMany, parseCount } from "../../../../core/base/units.ts";
 import type { BucketPolicy, Retention } from "../../models/admin-model.ts";
 import type { MeasuredBucket } from "../../models/model.ts";
 import { ConfirmButton } from "../common/dialog.tsx";
-import { Choice, type Fields, Form, Input, type Question, TextArea } from "../common/form.tsx";
+import { Choice, type Fields, Form, Input, ifValid, type Question, TextArea } from "../common/form.tsx";
 import { Warnings } from "../common/notice.tsx";
 import { indented, replacementOf } from "../common/policy-text.ts";
 import { ask, post, useAnswer } from "../common/server.ts";
@@ -64,7 +64,8 @@ export function RetentionSetting({ bucket: { name, versions, allowed } }: { read
 }
 
 function questionAbout({ hasObjectLock }: Retention, { mode, period, unit }: Fields): Question | undefined {
-  if (!mode || !(Number(period) > 0) || (hasObjectLock && mode !== "COMPLIANCE")) return undefined;
+  const count = ifValid(() => parseCount(period ?? "", "period", 1));
+  if (!mode || count === undefined || (hasObjectLock && mode !== "COMPLIANCE")) return undefined;
   return {
     title: "Lock every new version?",
     action: "Lock new versions",

@@ -1,7 +1,8 @@
 /** Modal dialogs, and the confirmation that precedes a destructive action. */
 import type { ComponentChildren } from "preact";
-import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { reasonOf } from "./server.ts";
+import { Signal, useSignal } from "./signal.ts";
 
 interface DialogProps {
   readonly title: string;
@@ -93,29 +94,50 @@ export function Confirmation({
   );
 }
 
-interface ConfirmButtonProps extends Omit<ConfirmationProps, "onClose"> {
+type OpenQuestion = Omit<ConfirmationProps, "onClose">;
+
+let asked: OpenQuestion | undefined;
+const askedChanged = new Signal(0);
+
+function setAsked(question: OpenQuestion | undefined): void {
+  asked = question;
+  askedChanged.now();
+}
+
+/**
+ * Shows the question of a ConfirmButton as it was when the button was pressed. The page behind it is live: inside the button's
+ * row, the dialog would turn into another question when the row changes, and vanish with its error when the row does.
+ */
+export function AskedConfirmation() {
+  useSignal(askedChanged);
+  useEffect(() => {
+    const close = (): void => setAsked(undefined);
+    addEventListener("hashchange", close);
+    return () => removeEventListener("hashchange", close);
+  }, []);
+  const own = asked;
+  return own === undefined ? null : <Confirmation {...own} onClose={() => asked === own && setAsked(undefined)} />;
+}
+
+interface ConfirmButtonProps extends OpenQuestion {
   readonly label: string;
   /** The name of what the action applies to. Screen readers say it after the label. */
   readonly subject: string;
   readonly kind?: "bare";
 }
 
-/** A button that opens a Confirmation. */
+/** A button that opens a Confirmation. Later changes of its props do not reach the open dialog. */
 export function ConfirmButton({ label, subject, kind, ...confirmation }: ConfirmButtonProps) {
-  const [isOpen, setOpen] = useState(false);
   const isDestructive = confirmation.isDestructive ?? (confirmation.undo === null || label === "Delete");
   return (
-    <>
-      <button
-        type="button"
-        class={`${kind ?? ""}${isDestructive ? " destructive" : ""}`}
-        aria-label={`${label} ${subject}`}
-        aria-haspopup="dialog"
-        onClick={() => setOpen(true)}
-      >
-        {label}
-      </button>
-      {isOpen && <Confirmation {...confirmation} isDestructive={isDestructive} onClose={() => setOpen(false)} />}
-    </>
+    <button
+      type="button"
+      class={`${kind ?? ""}${isDestructive ? " destructive" : ""}`}
+      aria-label={`${label} ${subject}`}
+      aria-haspopup="dialog"
+      onClick={() => setAsked({ ...confirmation, isDestructive })}
+    >
+      {label}
+    </button>
   );
 }

@@ -165,13 +165,15 @@ function Tools({ directory, view: { search, searchFor, isLarge, chosen }, rights
       )}
       <Access directory={directory} chosen={chosen} mayPublish={rights.mayPublish} />
       {isRoot && mayCreateBuckets && <NewBucket />}
-      {rights.mayWrite && (
-        <button type="button" onClick={onNewFolder}>
-          New folder
-        </button>
+      {rights.mayWrite && !rights.writesOnlyBelow && (
+        <>
+          <button type="button" onClick={onNewFolder}>
+            New folder
+          </button>
+          <Chooser label="Upload folder" takes="folder" onChoose={onUpload} />
+          <Chooser label="Upload" kind="main" takes="files" onChoose={onUpload} />
+        </>
       )}
-      {rights.mayWrite && !rights.writesOnlyBelow && <Chooser label="Upload folder" takes="folder" onChoose={onUpload} />}
-      {rights.mayWrite && !rights.writesOnlyBelow && <Chooser label="Upload" kind="main" takes="files" onChoose={onUpload} />}
     </div>
   );
 }

@@ -71,14 +71,18 @@ function useFolder(path: string, search: string, wanted: number) {
   const all = useListing({ call: "files", query: { path } }, search === "" ? wanted : 0);
   const isLarge = all.listed !== undefined && (all.listed.next !== "" || all.listed.entries.length > FIRST_PAGE);
   const isRemote = isLarge && search !== "";
-  const found = useListing(isRemote ? { call: "names", query: { path, begin: search } } : undefined, wanted);
+  // With a "/", the server would list a subfolder, whose entries would look like those of this folder.
+  const [begin = ""] = search.split("/");
+  const found = useListing(
+    isRemote ? { call: "names", query: { path, begin } } : undefined,
+    begin === search ? wanted : LISTED_MAX,
+  );
   const listing = isRemote ? found : all;
   const { listed } = listing;
   const matches = useMemo(() => {
     const entries = listed?.entries ?? [];
-    return isRemote || search === ""
-      ? entries
-      : entries.filter((one) => searchable(nameOf(one.path)).includes(searchable(search)));
+    if (search === "" || (isRemote && begin === search)) return entries;
+    return entries.filter((one) => searchable(nameOf(one.path) + (one.isDirectory ? "/" : "")).includes(searchable(search)));
   }, [listed, search]);
   return { listing, isLarge, matches };
 }
