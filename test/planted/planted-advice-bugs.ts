@@ -16,6 +16,10 @@ export const ADVICE_BUGS: readonly UnitTestBug[] = [
     ["a recovery promises to keep what only lost disks have", "|| !survivorsSufficeByMap(observations)", ""],
     ["a recovery is advised while writes work", "|| !areTooFew", ""],
   ]),
+  ...disabledGuards("src/core/cluster/quorum/quorum-in-force.ts", "test/core/doctor/quorum-change.test.ts", [
+    ["a recovery is advised for a quorum that is not in force", "Math.max(currentQuorum(map).w,", "Math.max(map.policy.w,"],
+    ["a recovery is advised for a change that can be taken back", "isChanging && !recovered", "false"],
+  ]),
   ...disabledGuards("src/core/doctor/supernodes.ts", "test/client/recover.test.ts", [
     ["the surviving SuperNode with the older map continues", '|| told(b, "mapVersion") - told(a, "mapVersion")', ""],
   ]),

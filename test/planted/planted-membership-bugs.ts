@@ -170,7 +170,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     wrong: "partitions are moved to a DataNode that is held back",
     edits: [
       {
-        file: "src/supernode/rebalancing/rebalancer.ts",
+        file: "src/core/register/move-obstacles.ts",
         find: "if (!steady.has(node)) return",
         replace: "if (!up.has(node)) return",
       },

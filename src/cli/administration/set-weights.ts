@@ -28,9 +28,12 @@ export function setWeights(
 ): Promise<SetWeightsReply> {
   return retry(UNTIL_SIZES_ARE_KNOWN, async () => {
     const plan = await client.setWeights({ ...request, dryRun: true });
-    const weights = new Map(plan.nodes.map(({ node, weight }) => [node, weight]));
-    const change = (map: ClusterMap): ClusterMap => withWeights(map, ({ number, weight }) => weights.get(number) ?? weight);
-    await checkRoom(client, output, change, room);
+    await checkRoom(client, output, (map) => withWeightsOf(plan, map), room);
     return request.dryRun ? plan : await client.setWeights(request);
   });
+}
+
+export function withWeightsOf(plan: SetWeightsReply, map: ClusterMap): ClusterMap {
+  const weights = new Map(plan.nodes.map(({ node, weight }) => [node, weight]));
+  return withWeights(map, ({ number, weight }) => weights.get(number) ?? weight);
 }

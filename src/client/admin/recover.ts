@@ -12,12 +12,13 @@ import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { andList } from "../../core/base/text.ts";
 import { hostOf } from "../../core/cluster/map/hosts.ts";
 import { hostOf as failureDomainOf } from "../../core/cluster/map/placement.ts";
-import { deadOf, largestWriteQuorum, placeable } from "../../core/cluster/map/standing.ts";
+import { deadOf, placeable } from "../../core/cluster/map/standing.ts";
 import { isMajority } from "../../core/cluster/map/supernodes.ts";
 import { machineOf, machinesIn } from "../../core/cluster/membership/machines.ts";
 import { partitionsLosingWrites } from "../../core/cluster/membership/replacement.ts";
+import { formerQuorum, largestWriteQuorum } from "../../core/cluster/quorum/quorum-in-force.ts";
 import { isOwnersQuorum } from "../../core/cluster/quorum/quorum-source.ts";
-import { parseQuorumSpec, type QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
+import { formatQuorumSpec, parseQuorumSpec, type QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
 import { outcomeOf } from "../../core/doctor/exposure.ts";
 import { isListed } from "../../core/doctor/launch.ts";
 import { answering, ledStatus, type Observations } from "../../core/doctor/observations.ts";
@@ -100,7 +101,7 @@ export function planRecovery(observations: Observations, onlySuperNodes = false)
   // `qdfs remove --dead` needs N other DataNodes, so only a recovery lets one of two disks take writes again.
   const hasQuorum = unreadable.length === 0 && live.size >= largestWriteQuorum(map);
   if (hasMajority && lostNodes.length > 0 && hasQuorum && partitionsLosingWrites(map, lostNodes) === 0)
-    throw refusal("all files have a quorum. Use `qdfs replace` or `qdfs remove --dead` for what has failed");
+    throw refusal(formatNoNeed(map));
   const losing = partitionsLosingWrites(map, lostNodes);
   const quorum = lostNodes.length === 0 ? map.policy : quorumFor(observations);
   return {
@@ -195,4 +196,10 @@ export async function giveUpNodes({ client }: OperatorPorts, { lostNodes, quorum
   const automatic = !isOwnersQuorum(await client.status({ eventual: true }));
   await client.setQuorum({ n, w, r, name, automatic, dryRun: false });
   for (const node of lostNodes) await client.leave({ node, step: LeaveStep.REMOVE_DEAD, dryRun: false, acceptLoss: true });
+}
+
+function formatNoNeed(map: Observations["map"]): string {
+  const former = formerQuorum(map);
+  const undo = former ? `. \`qdfs quorum set ${formatQuorumSpec(former)}\` takes back the unfinished change of the quorum` : "";
+  return `all files have a quorum. Use \`qdfs replace\` or \`qdfs remove --dead\` for what has failed${undo}`;
 }

@@ -1,8 +1,11 @@
 /** Findings about partitions that are moving to other replicas: changes that are stuck, and moves that cannot start. */
 
+import { shellCommand } from "../base/shell.ts";
 import { formatDuration, formatMany } from "../base/units.ts";
 import { replicasOf } from "../cluster/map/map.ts";
-import { standingOf } from "../cluster/map/standing.ts";
+import { deadOf, placeable, standingOf } from "../cluster/map/standing.ts";
+import { formerQuorum } from "../cluster/quorum/quorum-in-force.ts";
+import { formatQuorum, formatQuorumSpec } from "../cluster/quorum/quorum-spec.ts";
 import { Standing } from "../wire/generated/messages.ts";
 import { drainCancellation } from "./disk-advice.ts";
 import { awayIn } from "./exposure.ts";
@@ -24,7 +27,18 @@ export function changeFindings(observations: Observations): readonly DoctorFindi
     return configuration === undefined ? [] : replicasOf(configuration).filter((node) => !live.has(node));
   });
   const away = [...new Set(concerned)].toSorted((a, b) => a - b);
-  const fix = [...startHints(observations, away), ...cancelHints(observations), ...giveUpHints(observations, away)];
+  const former = formerQuorum(map);
+  if (former !== undefined && rebalance !== null && waits.length > 0 && (joint.length === 0 || away.length > 0)) {
+    const what = `the change of the quorum to ${formatQuorum(map.policy)} waits, so ${formatQuorum(former)} still applies`;
+    const fix = [...startHints(observations, awayIn(map, live)), ...undoHints(observations), ...cancelHints(observations)];
+    return [finding("quorum-waits", "warning", what, { count: rebalance.moving + rebalance.waiting, examples: waits, fix })];
+  }
+  const fix = [
+    ...startHints(observations, away),
+    ...undoHints(observations),
+    ...cancelHints(observations),
+    ...giveUpHints(observations, away),
+  ];
   if (joint.length > 0 && standstillMs >= STANDSTILL_MS) {
     const what = `${formatMany(rebalance?.moving ?? joint.length, "partition")} cannot finish changing replicas: nothing was copied for ${formatDuration(standstillMs)}`;
     const ages = joint.map(({ partition, forMs }) => `partition ${partition}: changing for ${formatDuration(forMs)}`);
@@ -49,6 +63,15 @@ export function changeFindings(observations: Observations): readonly DoctorFindi
     finding("moving", "note", `moving ${moving} of ${formatMany(moving + waiting + moved, "partition")}`, {
       count: moving + waiting,
     }),
+  ];
+}
+
+/** The command that takes back an unfinished change of the quorum. A recovery lowers the quorum, too, but has no way back. */
+export function undoHints({ map }: Observations): readonly string[] {
+  const former = formerQuorum(map);
+  if (former === undefined || deadOf(map).size > 0 || placeable(map).length < former.n) return [];
+  return [
+    `${shellCommand`qdfs quorum set ${formatQuorumSpec(former)}`}   # takes back the change of the quorum, and loses nothing`,
   ];
 }
 

@@ -8,6 +8,7 @@ import { type BackupStatus, newestBackup, targetWords } from "../cluster/health/
 import { brokenLinks, lacksReplicas } from "../cluster/health/health.ts";
 import { isReplica } from "../cluster/map/map.ts";
 import { placeable } from "../cluster/map/standing.ts";
+import { undoHints } from "./changes.ts";
 import { addition, moreCopies, moreMachines } from "./disk-advice.ts";
 import {
   ANY_REQUEST,
@@ -81,6 +82,8 @@ function unavailable(
     full.length === 0 ? answer : `${answer} and have room (${nodeList(full)} ${full.length === 1 ? "is" : "are"} full)`;
   below("unwritable", unwritable, `cannot be written: fewer replicas ${writing} than a write needs`, [
     ...fix,
+    // A partition that has begun to change needs both quorums.
+    ...(unwritable.some((partition) => observations.map.partitions[partition]?.sets[1]) ? undoHints(observations) : []),
     ...(full.length === 0 ? [] : roomHints(observations)),
   ]);
   below("unreadable", unreadable, "cannot be read: fewer replicas answer than a read needs", fix);

@@ -96,7 +96,7 @@ export function hostExposures(map: ClusterMap, live: ReadonlySet<NodeNumber>): r
  * Returns a function that says what the failure of some nodes together would add. It only looks at their partitions, because
  * nothing changes for the others: with 50 nodes, that is a seventeenth of all.
  */
-function additions(map: ClusterMap, live: ReadonlySet<NodeNumber>): (dying: readonly NodeNumber[]) => Outcome {
+export function additions(map: ClusterMap, live: ReadonlySet<NodeNumber>): (dying: readonly NodeNumber[]) => Outcome {
   const now = outcomeOf(map, live);
   const known = (what: keyof Outcome): ReadonlySet<number> => new Set(now[what]);
   const before = {

@@ -32,6 +32,7 @@ export const FINDING_KINDS = {
   // Repair and rebalancing
   moving: "partitions are moving to other DataNodes",
   stuck: "partitions cannot finish changing their replicas",
+  "quorum-waits": "a change of the quorum cannot go on, so the former quorum still applies",
   "not-movable": "partitions should be on other DataNodes, but cannot be moved now",
   "replacement-waits": "the copies of a DataNode that has long been down are not re-created elsewhere",
   "repair-waits": ALARM_KINDS["repair-waits"],

@@ -4,9 +4,10 @@ import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { NO_ADDRESS, nodeOf } from "../cluster/map/map.ts";
 import { distinctSets } from "../cluster/map/replica-sets.ts";
 import { SALVAGE_RUNBOOK } from "../cluster/map/salvage.ts";
-import { deadOf, largestWriteQuorum, losesWrites, placeable } from "../cluster/map/standing.ts";
+import { deadOf, losesWrites, placeable } from "../cluster/map/standing.ts";
 import { hasSeveral } from "../cluster/map/supernodes.ts";
 import { accountLabel, labelIn, machineOf, machinesIn, nodesOn, truncatedLabel } from "../cluster/membership/machines.ts";
+import { largestWriteQuorum } from "../cluster/quorum/quorum-in-force.ts";
 import {
   lostDiskChoice,
   lostMachineChoice,

@@ -53,11 +53,7 @@ type UnitOf = (node: NodeNumber) => unknown;
 
 /** `status` is undefined if no SuperNode answers. `up` has the DataNodes that answer. */
 export function toleranceOf(map: ObservedMap, status: Reports | undefined, up: ReadonlySet<NodeNumber> = upIn(map)): Tolerance {
-  const devices = new Map(status?.nodes?.map(({ node, fileSystem }) => [node.number, fileSystem?.device]));
-  const diskOf = ({ number, hostId }: Node): unknown => {
-    const device = devices.get(number) ?? map.health?.get(number)?.device;
-    return hostId && device ? `${hostId} ${device}` : number;
-  };
+  const diskOf = diskKeys(map, status);
   const unitsBy = (unitOf: (node: Node) => unknown): UnitOf => {
     const units = new Map(map.nodes.map((node) => [node.number, unitOf(node)]));
     return (number) => units.get(number);
@@ -83,6 +79,15 @@ export function toleranceOf(map: ObservedMap, status: Reports | undefined, up: R
     sharesFileSystems: disks.length < running.length,
     limitedBySuperNodes: besideSuperNodes < ofDisks.reads,
     limitedByStripes: ofDisks.limitedByStripes,
+  };
+}
+
+/** Returns a function that has the same result for DataNodes on one file system. */
+export function diskKeys(map: ObservedMap, status: Reports | undefined): (node: Node) => unknown {
+  const devices = new Map(status?.nodes?.map(({ node, fileSystem }) => [node.number, fileSystem?.device]));
+  return ({ number, hostId }) => {
+    const device = devices.get(number) ?? map.health?.get(number)?.device;
+    return hostId && device ? `${hostId} ${device}` : number;
   };
 }
 

@@ -5,6 +5,7 @@
 const WEIGHT_MIN = 1 / 16;
 /** In this time, earlier observations lose two thirds of their weight, however few new ones arrive. */
 const FADING_MS = 10_000;
+const OLD_MS = 60_000;
 
 export class SmoothedTime {
   #meanMs = 0;
@@ -18,6 +19,11 @@ export class SmoothedTime {
 
   get deviationMs(): number {
     return this.#deviationMs;
+  }
+
+  /** Whether the mean may describe a load that has ended. */
+  isOldAt(nowMs: number): boolean {
+    return this.#observedAtMs !== undefined && nowMs - this.#observedAtMs > OLD_MS;
   }
 
   observe(tookMs: number, nowMs: number): void {

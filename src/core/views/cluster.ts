@@ -10,7 +10,8 @@ import { STATE_NAMES } from "../cluster/health/state-names.ts";
 import { NO_ADDRESS } from "../cluster/map/map.ts";
 import { standingOf } from "../cluster/map/standing.ts";
 import { machineName } from "../cluster/membership/places.ts";
-import { quorumName } from "../cluster/quorum/quorum-spec.ts";
+import { currentQuorum, formerQuorum } from "../cluster/quorum/quorum-in-force.ts";
+import { formatQuorum, quorumName } from "../cluster/quorum/quorum-spec.ts";
 import type { AdaptiveStatus, Garbage, NodeStatus, Rebalance, StatusReply } from "../wire/generated/messages.ts";
 import { type Node, NodeState, type Policy, Standing } from "../wire/generated/messages.ts";
 import { badCopies } from "./copies.ts";
@@ -195,12 +196,14 @@ export function formatUnconfirmed(rows: readonly NodeRow[]): Readonly<Record<str
   return Object.fromEntries(lines);
 }
 
-/** What the quorum means, for readers who do not know n, w and r. */
+/** What the quorum in force means, for readers who do not know n, w and r. */
 export function formatQuorumMeaning(status: StatusReply): string {
-  const { n, w, r, sinceMs } = status.policy;
+  const { n, w, r } = currentQuorum(status);
   const meaning = n === 1 ? "1 copy of each file" : `${n} copies of each file; a write needs ${w} and a read ${r}`;
-  const line = `${meaning} (quorum n=${n},w=${w},r=${r})${sinceMs || status.quorums.length === 0 ? "" : ", not in force yet"}`;
-  return laggingNodes(status).length === 0 ? line : `${line}, but some may be missing`;
+  const lagging = laggingNodes(status).length === 0 ? "" : ", but some may be missing";
+  const unfinished = status.policy.sinceMs || status.quorums.length === 0 ? "" : ", not in force yet";
+  const change = formerQuorum(status) ? `; changing to ${formatQuorum(status.policy)}` : unfinished;
+  return `${meaning} (quorum n=${n},w=${w},r=${r})${lagging}${change}`;
 }
 
 /** The quorum in words. */

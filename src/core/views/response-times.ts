@@ -57,10 +57,15 @@ export function responseTimes(nodes: Nodes): readonly ResponseTimes[] {
   });
 }
 
-/** Expected ms of one operation. Null: too little was measured, or too few DataNodes are up. */
+/** Expected ms of one operation. Null: too little was measured in the last minute, or too few DataNodes are up. */
 export interface QuorumTimes {
   readonly readMs: number | null;
   readonly writeMs: number | null;
+}
+
+/** An estimate from a load that has ended would say nothing about the next request. */
+function recent(times: PeerTimes): PeerTimes {
+  return { ...times, lookUpMs: times.isLookUpOld ? 0 : times.lookUpMs, acceptMs: times.isAcceptOld ? 0 : times.acceptMs };
 }
 
 /** The estimate samples this many partitions. */
@@ -76,7 +81,7 @@ export function timesWith(map: ClusterMap, nodes: Nodes, n: number): (quorum: Qu
   const up = new Set(upOf(nodes).map(({ node }) => node.number));
   const assigned = firstAssignment(candidates, { n, w: n, r: n }, PARTITIONS_ASKED);
   const sets = assigned.flatMap((configuration) => configuration.sets.map((set) => set.nodes.filter((node) => up.has(node))));
-  const times = new Map(nodes.map(({ node, peers }) => [node.number, new Map(peers.map((one) => [one.number, one]))]));
+  const times = new Map(nodes.map(({ node, peers }) => [node.number, new Map(peers.map((one) => [one.number, recent(one)]))]));
   const seen: TimesSeen = (by, of): PeerTimes | undefined => times.get(by)?.get(of);
   // The web console shows only one of the two times for each quorum, and each is slow to compute.
   return (quorum) => ({

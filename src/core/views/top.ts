@@ -5,6 +5,7 @@ import { formatCount, formatFiles, formatMany, formatSize } from "../base/units.
 import { canHoldBytes } from "../cluster/capacity/total-space.ts";
 import { asReported } from "../cluster/health/health.ts";
 import { upIn } from "../cluster/map/up-nodes.ts";
+import { currentQuorum } from "../cluster/quorum/quorum-in-force.ts";
 import { ANY_REQUEST, exposures, reachesOtherFiles, stoppedBy } from "../doctor/exposure.ts";
 import { type Headline, statusHeadline } from "../doctor/headline.ts";
 import { type Tolerance, toleranceOf, withoutOutage } from "../register/tolerance.ts";
@@ -40,6 +41,8 @@ export interface TopNode {
   readonly ifItDied: number | null;
   /** Whether S3 requests for the files of other partitions could then fail, too, for lack of settings or users. */
   readonly stopsOtherFiles: boolean;
+  /** Whether those partitions could still be read. */
+  readonly stopsOnlyWrites: boolean;
 }
 
 export interface Top {
@@ -62,7 +65,7 @@ export interface Top {
 export function topOf({ map, status, history, events, wallMs }: TopInput): Top {
   const reported = asReported(map, status);
   const tolerance = toleranceOf(reported, status);
-  const { n, w, r } = status.policy;
+  const { n, w, r } = currentQuorum(status);
   const [all] = history.series;
   const times = new Map(responseTimes(status.nodes).map(({ node, storeMs }) => [node, storeMs]));
   const stops = new Map(exposures(reported, upIn(reported)).map((exposure) => [exposure.node, exposure]));
@@ -83,7 +86,8 @@ export function topOf({ map, status, history, events, wallMs }: TopInput): Top {
       const exposure = stops.get(one.node.number);
       const ifItDied = exposure ? stoppedBy(exposure) : null;
       const stopsOtherFiles = exposure !== undefined && reachesOtherFiles(reported, exposure);
-      return { id, zone, state, opsPerSec, storeMs, usedBytes, capacityBytes, catchingUp, ifItDied, stopsOtherFiles };
+      const impact = { ifItDied, stopsOtherFiles, stopsOnlyWrites: Boolean(ifItDied) && exposure?.unreadable.length === 0 };
+      return { id, zone, state, opsPerSec, storeMs, usedBytes, capacityBytes, catchingUp, ...impact };
     }),
     rebalance: status.rebalance,
     events: events.map(eventRow),
@@ -176,9 +180,10 @@ function nodeColumns(nodes: readonly TopNode[]): readonly Column<TopNode>[] {
   ];
 }
 
-function formatFailureImpact({ ifItDied: partitions, stopsOtherFiles }: TopNode): string {
+function formatFailureImpact({ ifItDied: partitions, stopsOtherFiles, stopsOnlyWrites }: TopNode): string {
   if (partitions === null) return "-";
   if (stopsOtherFiles) return ANY_REQUEST;
+  if (stopsOnlyWrites) return `writes to ${formatMany(partitions, "partition")} stop`;
   return partitions === 0 ? "nothing stops" : `${formatMany(partitions, "partition")} stop${partitions === 1 ? "s" : ""}`;
 }
 

@@ -164,12 +164,15 @@ export class Peers {
 
   /** Measured answer times of the replicas, including this node's own. */
   times(): PeerTimes[] {
+    const nowMs = this.#clock.monotonicMs();
     return [...this.#times].map(([number, { lookUp, accept }]) => ({
       number,
       lookUpMs: lookUp.meanMs,
       acceptMs: accept.meanMs,
       lookUpDeviationMs: lookUp.deviationMs,
       acceptDeviationMs: accept.deviationMs,
+      ...(lookUp.isOldAt(nowMs) && { isLookUpOld: true }),
+      ...(accept.isOldAt(nowMs) && { isAcceptOld: true }),
     }));
   }
 

@@ -1,5 +1,7 @@
 /** Which DataNode is slow, and what another quorum would cost, from what the DataNodes measure of each other. */
+
 import { expect, test } from "bun:test";
+import { SmoothedTime } from "../../../src/core/routing/smoothed.ts";
 import { responseTimes, timesAsSeenBy, timesWith } from "../../../src/core/views/response-times.ts";
 import { observationsOf, type World } from "../doctor/fakes.ts";
 
@@ -53,4 +55,14 @@ test("nothing is said about a quorum that cannot be served now, or has too few D
 test("a replica whose peers are all down has no known read time", () => {
   const { map, nodes } = clusterWith({ nodes: 3, dead: [2, 3] });
   expect(timesWith(map, nodes, 3)({ w: 1, r: 1 }).readMs).toBeNull();
+});
+
+test("nothing is estimated from a load that ended over a minute ago", () => {
+  const time = new SmoothedTime();
+  time.observe(5, 1_000);
+  expect([time.isOldAt(60_000), time.isOldAt(62_000)]).toEqual([false, true]);
+  const { map, nodes } = clusterWith();
+  const idle = nodes.map((one) => ({ ...one, peers: one.peers.map((times) => ({ ...times, isAcceptOld: true })) }));
+  const { readMs, writeMs } = timesWith(map, idle, 3)({ w: 2, r: 2 });
+  expect([readMs, writeMs]).toEqual([expect.any(Number), null]);
 });

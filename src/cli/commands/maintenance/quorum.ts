@@ -4,14 +4,16 @@ import type { Client } from "../../../client/connect.ts";
 import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { formatCopies, formatDuration, formatFiles, formatMany, formatSize } from "../../../core/base/units.ts";
 import { formatLagging } from "../../../core/cluster/health/lagging.ts";
+import { currentQuorum } from "../../../core/cluster/quorum/quorum-in-force.ts";
 import { formatQuorum, omitsReplicas, parseQuorumSpec, type QuorumSpec } from "../../../core/cluster/quorum/quorum-spec.ts";
 import { statusTolerance } from "../../../core/register/tolerance.ts";
 import { formatQuorumStatus, formatRebalance, quorumRow } from "../../../core/views/cluster.ts";
 import { formatEffects, quorumEffects } from "../../../core/views/quorum-effects.ts";
 import { type QuorumTimes, timesWith } from "../../../core/views/response-times.ts";
 import { formatTolerance } from "../../../core/views/tolerance.ts";
-import type { SetQuorumReply } from "../../../core/wire/generated/messages.ts";
+import type { ClusterMap, SetQuorumReply } from "../../../core/wire/generated/messages.ts";
 import { newestMap } from "../../administration/newest-map.ts";
+import { formatWaits, waitsOf } from "../../administration/plan-waits.ts";
 import { checkRoom, ignoreSpaceFlag } from "../../administration/room-check.ts";
 import { type Progress, waitFor } from "../../administration/wait.ts";
 import { ClientCommand } from "../../base/base-command.ts";
@@ -55,7 +57,8 @@ class QuorumSetCommand extends ClientCommand {
       The cluster first records the new quorum, and then changes the partitions in batches. While a partition changes, its reads
       and writes need both the old and the new quorum. Reads and writes continue, and no acknowledged write is lost. Some
       changes, such as a larger W or a smaller R, scan all files first. If N grows, files are also copied to more DataNodes.
-      --dry-run also shows the tolerated failures and the disk space, and estimates the latency from the current round-trip times.
+      --dry-run also shows the tolerated failures and the disk space, and estimates the latency from the requests of the last minute.
+      If the change has to wait for a DataNode, the plan says so, and the former quorum applies meanwhile.
 
       The command waits, and reports the progress on stderr. If you interrupt it, the change continues, even if servers fail. A
       second \`set\` replaces the first one at any time. To undo a change, set the previous quorum again.
@@ -104,28 +107,32 @@ class QuorumSetCommand extends ClientCommand {
 
   async #set(output: Output, client: Client, wanted: QuorumSpec): Promise<void> {
     const startedMs = performance.now();
-    await checkRoom(client, output, (map) => ({ ...map, policy: { ...map.policy, ...wanted } }), { onlyWarn: this.ignoreSpace });
+    const change = (map: ClusterMap): ClusterMap => ({ ...map, policy: { ...map.policy, ...wanted } });
+    await checkRoom(client, output, change, { onlyWarn: this.ignoreSpace });
+    const current = currentQuorum(await client.status({ eventual: true }));
+    const waitsFor = await waitsOf(client, change);
     const reply = await client.setQuorum({ ...wanted, dryRun: this.dryRun });
     const { before, after, partitions, placements, files, sizeBytes, aboutMs } = reply;
-    const fields = { from: numbersOf(before), to: numbersOf(after), partitions, placements, files, sizeBytes, aboutMs };
+    const fields = { from: current, to: numbersOf(after), partitions, placements, files, sizeBytes, aboutMs, waitsFor };
+    const plan = formatQuorumPlan(current, reply, waitsFor, this.dryRun);
     if (this.dryRun) {
       const status = await client.status({ eventual: true, peers: true });
       const map = await newestMap(client, status);
       const times = (quorum: QuorumSpec) => timesWith(map, status.nodes, quorum.n)(quorum);
-      const now = { ...times(before), ...quorumEffects(map, status) };
+      const now = { ...times(current), ...quorumEffects(map, status) };
       const then = { ...times(after), ...quorumEffects(map, status, after) };
       const effects = [`now, ${formatEffects(now)}`, `then, ${formatEffects(then)}`];
-      const words = [formatQuorumPlan(reply, true), ...effects, timesLine("now", now), timesLine("then", then)];
+      const words = [plan, ...effects, timesLine("now", now), timesLine("then", then)];
       output.row({ ...fields, dryRun: true, inForce: false, now, then }, words.filter(Boolean).join("\n"));
       return;
     }
     // Partitions may also move for other reasons, and a cluster that waits for DataNodes has none, so their number says nothing.
     const isInForce = Boolean(before.sinceMs) && before.n === after.n && before.w === after.w && before.r === after.r;
     if (this.noWait) {
-      output.row({ ...fields, dryRun: false, inForce: isInForce }, formatQuorumPlan(reply, false));
+      output.row({ ...fields, dryRun: false, inForce: isInForce }, plan);
       return;
     }
-    if (!isInForce) output.notice(formatQuorumPlan(reply, false));
+    if (!isInForce) output.notice(plan);
     const status = await waitFor(client, output, quorumInForce(after), PROGRESS);
     const elapsedMs = Math.round(performance.now() - startedMs);
     const isUnchanged = isInForce && before.name === after.name;
@@ -155,9 +162,10 @@ export const QUORUM_COMMANDS: CommandGroup = {
 
 async function show(output: Output, client: Client): Promise<void> {
   const status = await client.status({ eventual: true, peers: true });
-  const { rebalance, nodes, policy } = status;
+  const { rebalance, nodes } = status;
   const map = await newestMap(client, status);
-  const now = timesWith(map, nodes, policy.n)(policy);
+  const current = currentQuorum(status);
+  const now = timesWith(map, nodes, current.n)(current);
   const tolerance = statusTolerance(map, status);
   const words = [
     formatQuorumStatus(status),
@@ -179,13 +187,14 @@ function numbersOf({ n, w, r, name }: QuorumSpec) {
   return { n, w, r, name };
 }
 
-function formatQuorumPlan(reply: SetQuorumReply, dryRun: boolean): string {
-  const { before, after, partitions, placements, files, sizeBytes, aboutMs } = reply;
+function formatQuorumPlan(before: QuorumSpec, reply: SetQuorumReply, waitsFor: readonly string[], dryRun: boolean): string {
+  const { after, partitions, placements, files, sizeBytes, aboutMs } = reply;
   const head = `from ${formatQuorum(before)} to ${formatQuorum(after)}: ${formatMany(partitions, "partition")} ${dryRun ? "would change" : "to change"}`;
   if (partitions === 0) return head;
   const looked = files === 0 ? "no files to scan" : `${formatFiles(files)} to scan`;
   const copied =
     placements === 0 ? "nothing to copy" : `${formatCopies(placements)} of partitions to create, about ${formatSize(sizeBytes)}`;
   const verified = after.n < before.n ? "; the copies that stay are read first" : "";
-  return `${head}; ${looked}, ${copied}${verified}; takes roughly ${formatDuration(aboutMs)}`;
+  const outlook = waitsFor.length > 0 ? formatWaits(waitsFor) : `; takes roughly ${formatDuration(aboutMs)}`;
+  return `${head}; ${looked}, ${copied}${verified}${outlook}`;
 }

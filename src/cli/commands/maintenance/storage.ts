@@ -30,6 +30,7 @@ import type { SetStorageReply, SetStorageRequest } from "../../../core/wire/gene
 import { shouldOfferDirectShards } from "../../../frontends/buckets/direct-shards-offer.ts";
 import type { LayoutWish } from "../../administration/automatic-layout.ts";
 import { newestMap } from "../../administration/newest-map.ts";
+import { formatWaits, waitsOf } from "../../administration/plan-waits.ts";
 import { checkRoomForStorage } from "../../administration/room-check.ts";
 import { STORAGE_PROGRESS, setStorage, withDirectShards } from "../../administration/storage.ts";
 import { type Progress, waitFor } from "../../administration/wait.ts";
@@ -191,8 +192,9 @@ class StorageSetCommand extends ClientCommand {
     const { reply, lines, quorum, storage } = layout;
     const fields = { ...rowOf(reply), ...layout.fields, dryRun: this.dryRun };
     const risk = reply.risk === "" ? [] : [`needs --accept-risk: ${reply.risk}`];
-    if (this.dryRun) return output.row({ ...fields, settled: false }, [...lines, ...risk].join("\n"));
-    output.notice(lines.join("\n"));
+    const waits = formatWaits(await waitsOf(client, (map) => ({ ...map, policy: { ...map.policy, ...quorum } })));
+    if (this.dryRun) return output.row({ ...fields, settled: false }, [...lines, ...risk].join("\n") + waits);
+    output.notice(lines.join("\n") + waits);
     adviseIfInterrupted("the layout may be set only in part; run the same command again");
     await applyAutomaticLayout(client, layout);
     const what = `${formatCode(storage)} with the quorum ${formatQuorum(quorum)}`;

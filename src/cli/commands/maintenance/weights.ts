@@ -3,8 +3,9 @@ import { Exit } from "../../../core/base/errors.ts";
 import { nodeName } from "../../../core/base/ids.ts";
 import { formatCount, formatDuration, formatMany, formatSize } from "../../../core/base/units.ts";
 import type { NodeWeight, SetWeightsReply } from "../../../core/wire/generated/messages.ts";
+import { formatWaits, waitsOf } from "../../administration/plan-waits.ts";
 import { ignoreSpaceFlag } from "../../administration/room-check.ts";
-import { setWeights } from "../../administration/set-weights.ts";
+import { setWeights, withWeightsOf } from "../../administration/set-weights.ts";
 import { ClientCommand } from "../../base/base-command.ts";
 import { isBySize } from "../../flags/weights-rule.ts";
 import { type Output, table } from "../../output/output.ts";
@@ -40,16 +41,17 @@ export class WeightsCommand extends ClientCommand {
   override async run(output: Output): Promise<Exit> {
     const { rule, dryRun } = this;
     const bySize = isBySize(rule);
-    const reply = await this.withClient((client) =>
-      setWeights(client, output, { bySize, dryRun }, { onlyWarn: this.ignoreSpace }),
-    );
+    const [reply, waitsFor] = await this.withClient(async (client) => {
+      const plan = await setWeights(client, output, { bySize, dryRun }, { onlyWarn: this.ignoreSpace });
+      return [plan, await waitsOf(client, (map) => withWeightsOf(plan, map))] as const;
+    });
     const nodes = reply.nodes.map((row) => ({ ...row, node: nodeName(row.node) }));
-    output.row({ ...reply, nodes, limiting: nodeName(reply.limiting), rule, dryRun }, formatWeights(reply, dryRun));
+    output.row({ ...reply, nodes, limiting: nodeName(reply.limiting), rule, dryRun }, formatWeights(reply, waitsFor, dryRun));
     return Exit.DONE;
   }
 }
 
-function formatWeights(reply: SetWeightsReply, dryRun: boolean): string {
+function formatWeights(reply: SetWeightsReply, waitsFor: readonly string[], dryRun: boolean): string {
   const { nodes, fitsBytes, fitsBytesBefore, limiting, partitions, sizeBytes, aboutMs } = reply;
   const total = nodes.reduce((sum, { share }) => sum + share, 0);
   const percent = (share: number): string => `${((100 * share) / total).toFixed(1)}%`;
@@ -65,7 +67,7 @@ function formatWeights(reply: SetWeightsReply, dryRun: boolean): string {
   return [
     rows,
     `${formatSize(fitsBytes)} of files fit until the first disk (${nodeName(limiting)}) is full; with the old weights, ${formatSize(fitsBytesBefore)}`,
-    partitions === 0 ? "no partition has to move" : moves,
+    partitions === 0 ? "no partition has to move" : moves + formatWaits(waitsFor),
     dryRun ? "nothing was changed" : "the weights are set; `qdfs status` shows the rebalancing",
   ].join("\n");
 }

@@ -66,11 +66,6 @@ export function losesWrites({ nodes, w, r }: ReplicaSet, dead: ReadonlySet<NodeN
   return nodes.filter((node) => dead.has(node)).length >= Math.min(w, nodes.length - r + 1);
 }
 
-/** The most DataNodes that a write needs. A lower W of the policy is not in force until the partitions have changed. */
-export function largestWriteQuorum({ partitions, policy }: ClusterMap): number {
-  return Math.max(policy.w, ...partitions.flatMap(({ sets }) => sets.map(({ w }) => w)));
-}
-
 /** True if this DataNode is the only replica of some partition. */
 export function hasOnlyCopies({ partitions }: Pick<ClusterMap, "partitions">, node: NodeNumber): boolean {
   return partitions.some(({ sets }) => sets.some(({ nodes }) => nodes.length === 1 && nodes[0] === node));

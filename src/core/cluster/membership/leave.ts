@@ -16,6 +16,7 @@ import { isReplica } from "../map/map.ts";
 import { begun, joiningIn, movesOf, redirectsOf } from "../map/rebalance-plan.ts";
 import { SALVAGE_RUNBOOK } from "../map/salvage.ts";
 import { deadOf, losesWrites, placeable, standingOf } from "../map/standing.ts";
+import { largestWriteQuorum } from "../quorum/quorum-in-force.ts";
 import { REPLICAS_DEFAULT } from "../quorum/quorum-spec.ts";
 
 /** A partition that changes because of the step, and the number of new copies. */
@@ -167,7 +168,7 @@ function requireEnough(map: ClusterMap, node: Node): void {
   const words = others.map((other) => `${nodeName(other.number)} is ${whyNot(other)}`);
   const why = words.length > 0 ? ` (${words.join(", ")})` : "";
   const left = `only ${formatMany(up.length, "DataNode")} ${up.length === 1 ? "is" : "are"} left for ${formatCopies(n)}${why}`;
-  const stopsWrites = node.state === NodeState.DOWN && up.length > 0 && up.length < map.policy.w;
+  const stopsWrites = node.state === NodeState.DOWN && up.length > 0 && up.length < largestWriteQuorum(map);
   const without = stopsWrites ? ". To continue with fewer copies instead, see `qdfs recover --dry-run`" : "";
   // A store with more than three copies has room to shrink. One with a DataNode that is down should first get that back.
   const mayShrink = n > REPLICAS_DEFAULT && up.length >= REPLICAS_DEFAULT && up.length === staying.length;

@@ -4337,7 +4337,7 @@ function writeAlarm(w: DirectWriter, m: Message): void {
   if (m.paths != null) for (const value of m.paths) w.uint32(34).string(value);
 }
 function readPeerTimes(r: StrictReader, outer: number): Message {
-  const m: Message = { number: 0, lookUpMs: 0, acceptMs: 0, lookUpDeviationMs: 0, acceptDeviationMs: 0 };
+  const m: Message = { number: 0, lookUpMs: 0, acceptMs: 0, lookUpDeviationMs: 0, acceptDeviationMs: 0, isLookUpOld: false, isAcceptOld: false };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -4346,6 +4346,8 @@ function readPeerTimes(r: StrictReader, outer: number): Message {
       case 25: m.acceptMs = r.double(); break;
       case 33: m.lookUpDeviationMs = r.double(); break;
       case 41: m.acceptDeviationMs = r.double(); break;
+      case 48: m.isLookUpOld = r.bool(); break;
+      case 56: m.isAcceptOld = r.bool(); break;
       default: r.skip(tag);
     }
   }
@@ -4358,6 +4360,8 @@ function writePeerTimes(w: DirectWriter, m: Message): void {
   if (m.acceptMs != null) w.uint32(25).double(m.acceptMs);
   if (m.lookUpDeviationMs != null) w.uint32(33).double(m.lookUpDeviationMs);
   if (m.acceptDeviationMs != null) w.uint32(41).double(m.acceptDeviationMs);
+  if (m.isLookUpOld != null) w.uint32(48).bool(m.isLookUpOld);
+  if (m.isAcceptOld != null) w.uint32(56).bool(m.isAcceptOld);
 }
 function readHeartbeatReply(r: StrictReader, outer: number): Message {
   const m: Message = { map: null, loads: [], newestSerial: 0, restMs: 0, movesRequested: false };
