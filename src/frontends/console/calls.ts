@@ -5,7 +5,16 @@ import { REPLICAS_MAX } from "../../core/limits.ts";
 import { createKey, createLink, createTemporaryKey, listKeys, revokeKey, sharing } from "./access/keys.ts";
 import { ADMIN_CALLS } from "./admin-calls.ts";
 import { count, path, text } from "./buckets/query.ts";
-import { events, explain, nodeFiles, previewQuorum, quorumTimes, responseTimesOf, scrubs } from "./cluster/insight.ts";
+import {
+  events,
+  explain,
+  nodeFiles,
+  previewDrain,
+  previewQuorum,
+  quorumTimes,
+  responseTimesOf,
+  scrubs,
+} from "./cluster/insight.ts";
 import { FILE_CALLS } from "./files/file-calls.ts";
 import type { Session } from "./models/model.ts";
 import { type Call, operatorCall, perKeyCall, s3Call } from "./requests/call.ts";
@@ -34,6 +43,7 @@ const CLUSTER_CALLS: readonly Row[] = [
   ["GET explain", operatorCall(({ client, query }) => explain(client, query.has("put") ? "put" : "get", path(query)))],
   ["GET node-files", operatorCall(({ client, query }) => nodeFiles(client, text(query, "node"), query.get("after") ?? ""))],
   ["GET scrubs", operatorCall(({ client }) => scrubs(client))],
+  ["GET drain", operatorCall(({ client, query }) => previewDrain(client, text(query, "node")))],
   [
     "GET quorum",
     operatorCall(({ client, query }) =>

@@ -189,6 +189,7 @@ const CLUSTER_CASES: Cases = {
   "GET node-files": { needs: "operator", query: { node: "dn-1" } },
   "GET upload-space": { needs: "operator", query: { path: "/" } },
   "GET scrubs": { needs: "operator" },
+  "GET drain": { needs: "operator", query: { node: "dn-1" } },
   "GET quorum": { needs: "operator", query: { n: "1", w: "1", r: "1" } },
   "GET quorum-times": { needs: "operator", query: { n: "1" } },
   "GET response-times": { needs: "operator" },

@@ -194,3 +194,32 @@ test("the forecast repeats the warnings of the DataNodes, and is unknown without
   const cases = [calm, { ...calm, status: { ...calm.status, raised } }, observationsOf({ headless: true })];
   expect(cases.map((one) => statusOf(one).forecast)).toEqual([[], ["dn-2 (h2): the disk will be full in about 9 days"], null]);
 });
+
+test("a DataNode without room may lack copies, but is not unavailable", () => {
+  const raised = [{ node: 2, alarm: { kind: "repair-waits", count: 1, words: ["no room"] } }];
+  const { nodes, partitions } = statusOf(observationsOf({ full: [1], status: { raised } }));
+  expect([nodes.map(({ mayLackCopies }) => mayLackCopies), partitions.short]).toEqual([[true, true, false, false], 0]);
+});
+
+test("a failure that stops only writes, and an outage of all files, are called that", () => {
+  expect(statusOf(observationsOf({ nodes: 3, w: 3, r: 1 })).nodes[0].ifItDied).toBe("all files could be read, but not written");
+  const shortOf = (world) => statusOf(observationsOf(world)).headline.short;
+  const worlds = [{ nodes: 3, dead: [1, 2] }, { nodes: 3, w: 3, r: 1, dead: [1] }, { dead: [1, 2] }];
+  expect(worlds.map(shortOf)).toEqual(["Stopped", "Writes stopped", "Part stopped"]);
+});
+
+test("four directories on one disk tolerate no failed disk", () => {
+  const onOneDisk = { fileSystem: { device: "8:1", usedBytes: 0 } };
+  const statuses = { 1: onOneDisk, 2: onOneDisk, 3: onOneDisk, 4: onOneDisk };
+  const { spare, nodes } = statusOf(observationsOf({ hosts: ["a", "a", "a", "a"], statuses }));
+  expect([spare.disks, nodes[0].ifItDied]).toEqual([0, "no outage; if its shared disk fails, no copy of any file would be left"]);
+});
+
+test("a finding keeps its id while its words count the time", () => {
+  const after = (time: string) => {
+    const raised = [{ node: 2, alarm: { kind: "down", count: 1, words: [`down, no heartbeat for ${time}`] } }];
+    return statusOf(observationsOf({ dead: [2], status: { raised } })).findings[0];
+  };
+  expect(after("9 s").what).not.toBe(after("11 s").what);
+  expect(after("9 s").id).toBe(after("11 s").id);
+});

@@ -7,13 +7,19 @@ import { nodeNamed } from "../../../core/base/ids.ts";
 import { ROOT } from "../../../core/base/path.ts";
 import { formatDuration, formatSize } from "../../../core/base/units.ts";
 import { requireRoom } from "../../../core/cluster/capacity/room-verdict.ts";
+import { asReported } from "../../../core/cluster/health/health.ts";
+import { configurationOf, nodeOf } from "../../../core/cluster/map/map.ts";
+import { leavePlan, withStanding } from "../../../core/cluster/membership/leave.ts";
 import { withPlace } from "../../../core/cluster/membership/places.ts";
+import { formerQuorum } from "../../../core/cluster/quorum/quorum-in-force.ts";
+import { obstaclesOf } from "../../../core/register/move-obstacles.ts";
 import { type QuorumEffects, quorumEffects } from "../../../core/views/quorum-effects.ts";
 import { responseTimes, timesAsSeenBy, timesWith } from "../../../core/views/response-times.ts";
-import type { ClusterEvent } from "../../../core/wire/generated/messages.ts";
+import { type ClusterEvent, LeaveStep, Standing } from "../../../core/wire/generated/messages.ts";
 import { capital } from "../models/capital.ts";
 import type {
   AskedReplica,
+  DrainPreview,
   Explained,
   NodeFiles,
   Quorum,
@@ -26,8 +32,8 @@ import type {
 /** How many of the newest events the web console shows. */
 const EVENTS_MAX = 200;
 const NODE_FILES_MAX = 50;
-/** The ways in which the cluster refuses a quorum. */
-const REFUSALS: readonly ErrorCode[] = ["BAD_QUORUM", "CLUSTER_WAITING", "STORAGE_FULL", "ACCESS_DENIED"];
+/** The ways in which the cluster refuses a quorum or a drain. */
+const REFUSALS: readonly ErrorCode[] = ["BAD_QUORUM", "CLUSTER_WAITING", "STORAGE_FULL", "WRONG_STATE", "ACCESS_DENIED"];
 
 export async function events(client: Client): Promise<readonly ClusterEvent[]> {
   const found = await client.events({ limit: EVENTS_MAX });
@@ -37,16 +43,23 @@ export async function events(client: Client): Promise<readonly ClusterEvent[]> {
 /** Does what `qdfs explain` does. The times of a put are those of probes, because nothing is written. */
 export async function explain(client: Client, operation: "get" | "put", path: string): Promise<Explained> {
   const explanation = await client.explain(operation, path);
-  const { quorum, replicas, steps, read, failure } = explanation;
-  const told = replicas.map(({ node, answer, answeredMs = null, probeMs = null }): AskedReplica => {
+  const { quorum, partition, replicas, steps, read, failure } = explanation;
+  // While the partition changes, it needs its new quorum, too.
+  const quorums = [quorum, ...configurationOf(client.map, partition).sets];
+  const [r, w] = [Math.max(...quorums.map(({ r }) => r)), Math.max(...quorums.map(({ w }) => w))];
+  const full = operation === "put" ? replicas.filter(({ node }) => nodeOf(client.map, nodeNamed(node)).full) : [];
+  const told = replicas.map((replica): AskedReplica => {
+    const { node, answer, answeredMs = null, probeMs = null } = replica;
     if (answer !== undefined) return { node, elapsedMs: answeredMs, words: answer };
+    if (probeMs !== null && full.includes(replica)) return { node, elapsedMs: null, words: "is full, and cannot store the put" };
     return { node, elapsedMs: probeMs, words: probeMs === null ? "does not answer" : "answers" };
   });
   const arrival = ({ elapsedMs }: AskedReplica): number => elapsedMs ?? Number.MAX_VALUE;
   return {
     verdict: verdictOf(explanation),
     failure: failure === undefined ? "" : `${capital(failure.message)}.`,
-    need: operation === "get" ? quorum.r : Math.max(quorum.r, quorum.w),
+    // A put also reads R replicas, for which full ones count.
+    need: operation === "get" ? r : Math.max(r - full.length, w),
     hasQuorum: failure === undefined || read !== undefined || failure.code === "NOT_FOUND",
     replicas: told.sort((a, b) => arrival(a) - arrival(b)),
     steps,
@@ -96,19 +109,39 @@ export async function previewQuorum(client: Client, quorum: Quorum): Promise<Quo
   const map = await client.refreshMap();
   const current = quorumEffects(map, status);
   const { n, w, r } = map.policy;
-  if (quorum.n === n && quorum.w === w && quorum.r === r) return { current };
+  if (quorum.n === n && quorum.w === w && quorum.r === r && !formerQuorum(map)) return { current };
   const wanted = { ...quorum, name: "custom" };
   let selected: QuorumEffects | undefined;
   try {
     const { files, sizeBytes, aboutMs } = await client.setQuorum({ ...wanted, dryRun: true });
     selected = quorumEffects(map, status, wanted);
-    const warning = requireRoom(map, { ...map, policy: { ...map.policy, ...wanted } }, status.nodes, { onlyWarn: false });
-    return { current, selected, plan: { files, sizeBytes, aboutMs }, warning: warning && `${capital(warning.words)}.` };
+    const target = { ...map, policy: { ...map.policy, ...wanted } };
+    const warning = requireRoom(map, target, status.nodes, { onlyWarn: false });
+    const waitsFor = obstaclesOf(asReported(target, status));
+    return { current, selected, plan: { files, sizeBytes, aboutMs, waitsFor }, warning: warning && `${capital(warning.words)}.` };
   } catch (error) {
-    if (!(error instanceof QdfsError && REFUSALS.includes(error.code))) throw error;
-    const sentences = [error.message, ...(error.details.hint ? [String(error.details.hint)] : [])];
-    return { current, selected, warning: sentences.map(capital).join(". ") };
+    return { current, selected, warning: formatRefusal(error) };
   }
+}
+
+/** Makes the checks of `qdfs drain --dry-run`, for the same reason. */
+export async function previewDrain(client: Client, name: string): Promise<DrainPreview> {
+  const status = await client.status({ eventual: true });
+  const map = await client.refreshMap();
+  const number = nodeNamed(name);
+  try {
+    leavePlan(map, number, LeaveStep.DRAIN);
+    requireRoom(map, withStanding(map, number, Standing.DRAINING), status.nodes, { onlyWarn: false });
+    return { refusal: null };
+  } catch (error) {
+    return { refusal: formatRefusal(error) };
+  }
+}
+
+/** Throws the error if it is no refusal. */
+function formatRefusal(error: unknown): string {
+  if (!(error instanceof QdfsError && REFUSALS.includes(error.code))) throw error;
+  return [error.message, ...(error.details.hint ? [String(error.details.hint)] : [])].map(capital).join(". ");
 }
 
 /** The response times of all DataNodes, or, if `name` is not empty, those concerning that DataNode. */

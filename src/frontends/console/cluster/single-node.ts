@@ -28,8 +28,6 @@ export function singleNodeFindings(findings: readonly DoctorFinding[]): readonly
 }
 
 export function singleNodeHeadline(said: Headline, isAnswering: boolean): Headline {
-  if (said.short !== "Part stopped") return said;
-  return isAnswering
-    ? { ...said, short: "Writes stopped" }
-    : { ...said, short: "Stopped", sentence: "Files cannot be read or written: the storage process does not answer." };
+  if (said.short !== "Stopped" || isAnswering) return said;
+  return { ...said, sentence: "Files cannot be read or written: the storage process does not answer." };
 }

@@ -10,28 +10,21 @@ import { fittingBytesOf } from "../../../core/cluster/capacity/usable-space.ts";
 import { alarmAbout } from "../../../core/cluster/health/alarm.ts";
 import { newestBackup } from "../../../core/cluster/health/backup-status.ts";
 import { lacksReplicas } from "../../../core/cluster/health/health.ts";
+import { laggingNodes } from "../../../core/cluster/health/lagging.ts";
 import type { MirrorStatus } from "../../../core/cluster/health/mirror-status.ts";
 import { isReplica } from "../../../core/cluster/map/map.ts";
 import { distinctSets } from "../../../core/cluster/map/replica-sets.ts";
 import { isLeaderless } from "../../../core/cluster/map/supernodes.ts";
 import { formatPlace, machineName, nodeLabel, nodeLabelIn, placeOf } from "../../../core/cluster/membership/places.ts";
+import { currentQuorum, formerQuorum } from "../../../core/cluster/quorum/quorum-in-force.ts";
 import { byCause } from "../../../core/doctor/causes.ts";
 import { diagnose, isHealthy } from "../../../core/doctor/diagnose.ts";
 import { waysToGrow } from "../../../core/doctor/disk-advice.ts";
-import {
-  ANY_REQUEST,
-  type Exposure,
-  exposures,
-  hasLastShards,
-  LAST_SHARDS,
-  reachesOtherFiles,
-  shortOf,
-  stoppedBy,
-} from "../../../core/doctor/exposure.ts";
+import { shortOf } from "../../../core/doctor/exposure.ts";
 import type { DoctorFinding } from "../../../core/doctor/finding.ts";
 import { type Headline, observedHeadline } from "../../../core/doctor/headline.ts";
 import { mirrorFindings } from "../../../core/doctor/mirrors.ts";
-import { answering, formatPartitionCount, ledStatus, type Observations } from "../../../core/doctor/observations.ts";
+import { answering, ledStatus, type Observations } from "../../../core/doctor/observations.ts";
 import { codeFinding } from "../../../core/doctor/shards.ts";
 import { backupFindings } from "../../../core/doctor/store-backups.ts";
 import { observedSuperNodes } from "../../../core/doctor/supernodes.ts";
@@ -43,36 +36,32 @@ import { formatTolerance } from "../../../core/views/tolerance.ts";
 import { type Node as MapNode, NodeState, type ReplicaSet } from "../../../core/wire/generated/messages.ts";
 import { capital } from "../models/capital.ts";
 import type { Backup, Command, Copy, Mirror, Node, ShownFinding, Status, SuperNode } from "../models/model.ts";
+import { failureImpacts } from "./failure-impact.ts";
 import { singleNodeFindings, singleNodeHeadline } from "./single-node.ts";
 
 export function statusOf(examined: Observations): Status {
   const observations = { ...examined, isBrief: true };
   const { map, status } = observations;
   const live = answering(observations);
-  const { n, w, r, name, sinceMs } = map.policy;
+  const { n, w, r, name } = currentQuorum(map);
   const incomplete = map.partitions.flatMap((configuration, partition) => (lacksReplicas(map, configuration) ? [partition] : []));
-  // A full DataNode misses writes, as one that is down does.
-  const complete = new Set(map.nodes.flatMap(({ number, full }) => (live.has(number) && !(full && n > 1) ? [number] : [])));
+  const cramped = lackingRoom(observations, n);
   const isSingle = map.nodes.length === 1 && n === 1;
   const findings = (isSingle ? singleNodeFindings : byCause)(withCodeAdvice(diagnose(observations), observations));
   const said = observedHeadline(observations);
   const backup = shownBackup(observations);
   const [addition = "", ...laterAdditions] = waysToGrow(map);
-  const died = new Map(
-    exposures(map, live).map((exposure) => [
-      exposure.node,
-      isSingle ? "all files would be unavailable" : formatDeath(exposure, observations, said.severity === "critical"),
-    ]),
-  );
+  const impacts = failureImpacts(observations, said.severity === "critical");
   return {
     address: map.supernodes[0] ?? "",
     superNodes: shownSuperNodes(observations),
     superNodeList: listedSuperNodes(observations),
     version: status?.version ?? VERSION,
     headline: withRisk(shownHeadline(isSingle ? singleNodeHeadline(said, live.size > 0) : said, findings), n, backup),
-    quorum: { n, w, r, name, sinceMs: sinceMs || null },
+    quorum: { n, w, r, name, sinceMs: map.policy.sinceMs || null },
+    nextQuorum: formerQuorum(map) ? { n: map.policy.n, w: map.policy.w, r: map.policy.r } : null,
     spare: spareCopies(observations, live),
-    partitions: { all: map.partitions.length, short: new Set([...shortOf(map, complete), ...incomplete]).size },
+    partitions: { all: map.partitions.length, short: new Set([...shortOf(map, live), ...incomplete]).size },
     storage: shownStorage(observations),
     stored:
       status === undefined ? null : { files: status.files, sizeBytes: status.bytes, savedBytes: status.savedBytes || undefined },
@@ -81,12 +70,23 @@ export function statusOf(examined: Observations): Status {
     mirrors: observations.mirrors?.map((mirror) => shownMirror(observations, mirror)) ?? null,
     backup,
     backedUpAtMs: status?.backedUpAtMs ?? null,
-    findings: findings.map(shownFinding),
-    nodes: map.nodes.map((node) => shownNode(observations, node, died.get(node.number))),
+    findings: findings.map((one, at) => shownFinding(one, findings.slice(0, at))),
+    nodes: map.nodes.map((node) => ({
+      ...shownNode(observations, node, impacts.get(node.number)),
+      mayLackCopies: cramped.has(node.number),
+    })),
     addition: shownCommand(addition),
     laterAdditions: laterAdditions.map(shownCommand),
     moves: status?.rebalance ?? null,
   };
+}
+
+/** The DataNodes that answer, but miss writes for lack of room. What they say themselves is newer than the status. */
+function lackingRoom(observations: Observations, copies: number): ReadonlySet<NodeNumber> {
+  const { map, status } = observations;
+  const reported = (status ? laggingNodes(status) : []).flatMap(({ node, cause }) => (cause === "no-room" ? node : []));
+  const full = map.nodes.flatMap(({ number, full }) => (full && copies > 1 ? number : []));
+  return new Set([...reported, ...full]).intersection(answering(observations));
 }
 
 /** Counts the DataNodes that are not down, as `df` on a mount does. */
@@ -186,7 +186,8 @@ function shownStorage({ map, status }: Observations): Status["storage"] {
   if (!storage) return map.storage ? { severity: "note", code: formatCode(map.storage), words: "no SuperNode answers" } : null;
   const { unreadable, shardBytes, copyBytes, settled } = storage;
   const [code, thin] = [formatCode(storage), thinStripes(storage)];
-  const work = settled ? undefined : formatStorageWork(storage);
+  const waits = storage.waitsFor.map((what) => `waiting for ${what}`);
+  const work = settled ? undefined : [formatStorageWork(storage), ...waits].join("; ");
   if (unreadable > 0)
     return { severity: "critical", code, work, words: `${formatMany(unreadable, "chunk")} with too few shards` };
   if (thin > 0) return { severity: "warning", code, work, words: `${formatMany(thin, "chunk")} short of shards` };
@@ -216,27 +217,15 @@ function spareCopies({ map, status }: Observations, live: ReadonlySet<NodeNumber
   };
 }
 
-/** Describes the worst consequence that the failure of a DataNode would have. */
-function formatDeath(exposure: Exposure, observations: Observations, hasOutage: boolean): string {
-  const { map, status } = observations;
-  const files = (partitions: number): string => formatPartitionCount(observations, partitions);
-  const { mayLose, lost } = exposure;
-  const stopping = stoppedBy(exposure);
-  if (lost.length > 0 && lost.length === map.partitions.length) return "no copy of any file would be left";
-  const others = reachesOtherFiles(map, exposure) ? `, and ${ANY_REQUEST}` : "";
-  if (lost.length > 0) return `${files(lost.length)} would have no copy left${others}`;
-  if (exposure.fewShards.length > 0) return "large files would have too few shards";
-  if (stopping > 0) return `${files(stopping)} would be unavailable${others}`;
-  if (hasLastShards(status)) return LAST_SHARDS;
-  if (mayLose.length > 0) return `${files(mayLose.length)} may lose writes`;
-  return hasOutage ? "no further outage" : "no outage";
-}
-
 const COMMENT = "   # ";
 
-function shownFinding({ severity, what, count, examples, fix }: DoctorFinding): ShownFinding {
+function shownFinding(
+  { kind, severity, what, count, examples, fix }: DoctorFinding,
+  earlier: readonly DoctorFinding[],
+): ShownFinding {
+  const id = `${kind} ${earlier.filter((one) => one.kind === kind).length}`;
   const more = count > examples.length && examples.length > 1 ? [`… of ${formatCount(count)}`] : [];
-  return { severity, what: capital(what), details: [...examples, ...more].map(capital), fixes: fix.map(shownCommand) };
+  return { id, severity, what: capital(what), details: [...examples, ...more].map(capital), fixes: fix.map(shownCommand) };
 }
 
 function shownCommand(line: string): Command {
@@ -250,7 +239,11 @@ function formatOwnState(row: NodeRow | undefined, { full = false }: MapNode): st
   return formatNodeState({ ...row, full });
 }
 
-function shownNode({ map, nodes, status }: Observations, member: MapNode, ifItDied: string | undefined): Node {
+function shownNode(
+  { map, nodes, status }: Observations,
+  member: MapNode,
+  ifItDied: string | undefined,
+): Omit<Node, "mayLackCopies"> {
   const { number, zone } = member;
   const found = status?.nodes.find(({ node }) => node.number === number);
   const row = found && nodeRow(found);

@@ -74,7 +74,10 @@ export interface Status {
     /** Says that the files have one copy and no backup. */
     readonly risk?: string;
   };
+  /** The quorum in force. `sinceMs` is null while some partitions have another one. */
   readonly quorum: Quorum & { readonly name: string; readonly sinceMs: number | null };
+  /** The target of an unfinished change of the quorum. `moves` says what it waits for. */
+  readonly nextQuorum: Quorum | null;
   /**
    * How many more disks may fail so that reads and writes continue, or -1 if too many have. `words` has all figures, and `copies`
    * the replicas of the partition with the smallest margin.
@@ -146,6 +149,8 @@ export interface Quorum {
 }
 
 export interface ShownFinding {
+  /** Stays the same while the finding lasts, although its words may count the time. */
+  readonly id: string;
   readonly severity: Severity;
   readonly what: string;
   readonly details: readonly string[];
@@ -176,6 +181,8 @@ export interface Node {
   readonly usedBytes: number | null;
   /** The node refuses new data. */
   readonly isFull: boolean;
+  /** The node answers, but has no room for the writes that it has missed. */
+  readonly mayLackCopies: boolean;
   /** How many bytes the node can store. */
   readonly capacityBytes: number | null;
   readonly partitions: number;
@@ -314,15 +321,26 @@ export interface Scrub {
   readonly repaired: number;
 }
 
-/** The answer to `GET /api/quorum`: what `qdfs quorum set --dry-run` says. For the current quorum, it has only `current`. */
+/** The answer to `GET /api/quorum`: what `qdfs quorum set --dry-run` says. If nothing would change, it has only `current`. */
 export interface QuorumPreview {
   readonly current: QuorumEffects;
   /** Absent if the cluster cannot have that quorum. */
   readonly selected?: QuorumEffects;
   /** What the change would take. Absent if the command would be refused. */
-  readonly plan?: { readonly files: number; readonly sizeBytes: number; readonly aboutMs: number };
+  readonly plan?: {
+    readonly files: number;
+    readonly sizeBytes: number;
+    readonly aboutMs: number;
+    readonly waitsFor: readonly string[];
+  };
   /** The command's warning, or why it would be refused. */
   readonly warning?: string;
+}
+
+/** The answer to `GET /api/drain`. */
+export interface DrainPreview {
+  /** Why `qdfs drain` would be refused. Null if it would not. */
+  readonly refusal: string | null;
 }
 
 /** See src/core/views/quorum-effects.ts. */

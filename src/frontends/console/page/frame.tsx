@@ -75,8 +75,7 @@ export function Frame({ status, isStale, view, place, children }: FrameProps) {
     () => void document.querySelector(".rail [aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" }),
     [view],
   );
-  const away = status?.nodes.filter(({ severity }) => severity !== "note").length ?? 0;
-  const beside: Readonly<Record<string, string>> = { nodes: away > 0 && !isStale ? `${away} down` : "" };
+  const beside: Readonly<Record<string, string>> = { nodes: status && !isStale ? formatTroubled(status) : "" };
   return (
     <div class="frame">
       <header class="rail">
@@ -153,6 +152,14 @@ export function Frame({ status, isStale, view, place, children }: FrameProps) {
       </dialog>
     </div>
   );
+}
+
+/** As in `1 down, 2 full`. A full node still answers. */
+function formatTroubled({ nodes }: Status): string {
+  const troubled = nodes.filter(({ severity }) => severity !== "note");
+  const full = troubled.filter(({ answers, isFull }) => answers && isFull).length;
+  const counts = Object.entries({ down: troubled.length - full, full });
+  return counts.flatMap(([state, count]) => (count > 0 ? `${count} ${state}` : [])).join(", ");
 }
 
 const THEMES = ["auto", "light", "dark"];

@@ -2,6 +2,7 @@ import { useState } from "preact/hooks";
 import { nodeName } from "../../../../core/base/ids.ts";
 import { andList } from "../../../../core/base/text.ts";
 import { formatCount, formatDuration, formatMany, formatSize } from "../../../../core/base/units.ts";
+import { formatQuorum } from "../../../../core/cluster/quorum/quorum-spec.ts";
 import { badCopies } from "../../../../core/views/copies.ts";
 import type { ClusterEvent } from "../../../../core/wire/generated/messages.ts";
 import type { Moves, Scrub, Severity, Status } from "../../models/model.ts";
@@ -97,14 +98,14 @@ function forSingleNode(events: readonly ClusterEvent[]): readonly ClusterEvent[]
 
 /** The background jobs that are running now. */
 function jobsOf(status: Status, scrubs: readonly Scrub[]): readonly Job[] {
-  const { moves, nodes, quorum, storage } = status;
+  const { moves, nodes, nextQuorum, storage } = status;
   const late = nodes.filter(({ behind }) => behind !== null && behind > 0);
   return [
-    ...late.map(({ id, place, behind }) => ({
+    ...late.map(({ id, place, behind, mayLackCopies }) => ({
       title: `${labelOf(id, place)} is catching up`,
-      words: `${formatMany(behind ?? 0, "change")} to compare with its peers`,
+      words: `${formatMany(behind ?? 0, "change")} to compare with its peers${mayLackCopies ? "; waiting for room on its disk" : ""}`,
     })),
-    ...(moves === null ? [] : [moving(moves, quorum)]),
+    ...(moves === null ? [] : [moving(moves, nextQuorum)]),
     ...(storage?.work === undefined ? [] : [{ title: `Storing large files as ${storage.code}`, words: storage.work }]),
     ...scrubs
       .filter(({ isRunning }) => isRunning)
@@ -117,7 +118,7 @@ function jobsOf(status: Status, scrubs: readonly Scrub[]): readonly Job[] {
   ];
 }
 
-function moving(moves: Moves, { n, w, r, sinceMs }: Status["quorum"]): Job {
+function moving(moves: Moves, next: Status["nextQuorum"]): Job {
   const { moving, waiting, moved, sizeBytes, waitsFor, copied = 0, remainingMs = 0 } = moves;
   const all = moving + waiting + moved;
   const parts = [
@@ -125,8 +126,8 @@ function moving(moves: Moves, { n, w, r, sinceMs }: Status["quorum"]): Job {
     ...(remainingMs > 0 ? [`about ${formatDuration(Math.ceil(remainingMs / 1_000) * 1_000)} to go`] : []),
   ];
   return {
-    title: sinceMs === null ? `Changing the quorum to n=${n},w=${w},r=${r}` : "Rebalancing files between the nodes",
-    words: [...parts, ...waitsFor].join("; "),
+    title: next ? `Changing the quorum to ${formatQuorum({ ...next, name: "custom" })}` : "Rebalancing files between the nodes",
+    words: [...parts, ...waitsFor.map((what) => `waiting: ${what}`)].join("; "),
     done: all === 0 ? 0 : Math.max(moved, copied) / all,
   };
 }
@@ -185,7 +186,9 @@ function Events({ status, events }: { readonly status: Status; readonly events: 
           ))}
         </select>
       </div>
-      {wanted.length === 0 && <p class="soft">No events yet.</p>}
+      {wanted.length === 0 && (
+        <p class="soft">{events.length === 0 ? "No events yet." : "None of the recent events is a warning."}</p>
+      )}
       {[...days].map(([day, ofDay]) => (
         <section key={day}>
           <h3>{day}</h3>
@@ -195,7 +198,7 @@ function Events({ status, events }: { readonly status: Status; readonly events: 
                 <time class="soft">{timeOfDay(atMs)}</time>
                 {isSevere(severity) ? <Mark severity={severity} /> : <span />}
                 <span>
-                  {words} {node !== 0 && <small class="soft">{placeOf(status, nodeName(node))}</small>}
+                  {words} <small class="soft">{placeUnlessNamed(status, node, words)}</small>
                 </span>
               </li>
             ))}
@@ -204,6 +207,11 @@ function Events({ status, events }: { readonly status: Status; readonly events: 
       ))}
     </section>
   );
+}
+
+function placeUnlessNamed(status: Status, node: number, words: string): string {
+  const place = node === 0 ? "" : placeOf(status, nodeName(node));
+  return words.includes(place) ? "" : place;
 }
 
 function isSevere(severity: string): severity is Severity {

@@ -1,13 +1,6 @@
 import { shellCommand } from "../../../../core/base/shell.ts";
-import {
-  formatCount,
-  formatDuration,
-  formatFiles,
-  formatMany,
-  formatShareOfFiles,
-  formatSize,
-} from "../../../../core/base/units.ts";
-import type { Node, ResponseTimes, Status, SuperNode } from "../../models/model.ts";
+import { formatCount, formatDuration, formatFiles, formatShareOfFiles, formatSize } from "../../../../core/base/units.ts";
+import type { DrainPreview, Node, ResponseTimes, Status, SuperNode } from "../../models/model.ts";
 import { Loaded } from "../common/loaded.tsx";
 import { Command, Disk, State } from "../common/parts.tsx";
 import { ask, type Reading, useAnswer } from "../common/server.ts";
@@ -56,7 +49,7 @@ export function Nodes({ status }: { readonly status: Status }) {
       {hasZones && <td class="wide">{node.zone}</td>}
       <td class="number wide">{node.opsPerSec === null ? "unknown" : formatCount(Math.round(node.opsPerSec))}</td>
       {hasPeers && <td class="number">{milliseconds(storeMs(node))}</td>}
-      {hasPeers && <td class="number wide">{node.behind === null ? "unknown" : formatMany(node.behind, "change")}</td>}
+      {hasPeers && <td class="number wide">{formatBehind(node)}</td>}
       <td class="wide disk">
         <Disk {...node} />
       </td>
@@ -140,7 +133,7 @@ export function OneNode({ status, id }: { readonly status: Status; readonly id: 
         <h1>There is no {id} in this cluster.</h1>
       </header>
     );
-  const { assigned, leads, behind, ifItDied, severity, state, address, version } = node;
+  const { assigned, leads, ifItDied, severity, state, address, version } = node;
   const hasPeers = !isSingleNode(status);
   const shareOfFiles = (count: number): string => formatShareOfFiles(count, status.partitions.all);
   return (
@@ -180,7 +173,7 @@ export function OneNode({ status, id }: { readonly status: Status; readonly id: 
           <div>
             <dt>Replication lag</dt>
             <dd>
-              {formatBehind(behind)}
+              {formatBehind(node)}
               <small>compared with its peers</small>
             </dd>
           </div>
@@ -230,6 +223,15 @@ function Peers({ status, node }: { readonly status: Status; readonly node: strin
 }
 
 function Leaving({ node: { id } }: { readonly node: Node }) {
+  const { answer } = useAnswer(id, () => ask<DrainPreview>("drain", { node: id }), AGAIN_MS);
+  if (answer === undefined) return null;
+  if (answer.refusal !== null)
+    return (
+      <section>
+        <h2>This node cannot be drained now</h2>
+        <p class="soft">{answer.refusal}</p>
+      </section>
+    );
   return (
     <section>
       <h2>Drain this node</h2>

@@ -93,7 +93,7 @@ function Summary({ status }: { readonly status: Status }) {
           <dt>Copies</dt>
           <dd>
             {formatCount(n)} of each {storage === null ? "file" : "small file"}
-            <small>{formatShortPartitions(partitions)}</small>
+            <small>{formatCopiesState(status)}</small>
           </dd>
         </div>
       )}
@@ -216,22 +216,26 @@ function FaultTolerance({ status: { headline, spare, quorum, storage } }: { read
   );
 }
 
-function formatShortPartitions({ all, short }: Status["partitions"]): string {
+function formatCopiesState({ partitions: { all, short }, nodes }: Status): string {
   if (all === 0) return "as soon as there are enough nodes";
-  if (short === 0) return "all copies are available";
-  return `a copy of ${formatShareOfFiles(short, all)} is unavailable`;
+  const cramped = nodes.filter(({ mayLackCopies }) => mayLackCopies).length;
+  const lacks = [
+    ...(short > 0 ? [`a copy of ${formatShareOfFiles(short, all)} is unavailable`] : []),
+    ...(cramped > 0 ? [`copies may be missing on ${formatMany(cramped, "node")} without room`] : []),
+  ];
+  return lacks.join("; ") || "all copies are available";
 }
 
 function Findings({ findings, label }: { readonly findings: readonly ShownFinding[]; readonly label: string }) {
   return (
     <ol class="findings" aria-label={label}>
-      {findings.map(({ severity, what, details, fixes }) => (
-        <li class="finding" key={what}>
+      {findings.map(({ id, severity, what, details, fixes }) => (
+        <li class="finding" key={id}>
           <Mark severity={severity} />
           <div>
             <h2>{what}</h2>
-            {details.map((detail) => (
-              <p key={detail}>{detail}</p>
+            {details.map((detail, at) => (
+              <p key={at}>{detail}</p>
             ))}
           </div>
           <div class="fixes">
@@ -261,7 +265,7 @@ function MachineCard({ status, nodes }: { readonly status: Status; readonly node
 }
 
 function NodeCard({ node }: { readonly node: Node }) {
-  const { id, place, answers, severity, state, opsPerSec, behind, ifItDied } = node;
+  const { id, place, answers, severity, state, opsPerSec, ifItDied } = node;
   return (
     <a class={`node ${severity}`} href={`#/nodes/${id}`}>
       <span class="row apart">
@@ -273,7 +277,7 @@ function NodeCard({ node }: { readonly node: Node }) {
         <dt>Load</dt>
         <dd>{opsPerSec === null ? "unknown" : `${formatMany(Math.round(opsPerSec), "operation")}/s`}</dd>
         <dt>Lag</dt>
-        <dd>{formatBehind(behind)}</dd>
+        <dd>{formatBehind(node)}</dd>
         <dt>Disk</dt>
         <dd>
           <Disk {...node} />
@@ -284,7 +288,8 @@ function NodeCard({ node }: { readonly node: Node }) {
   );
 }
 
-export function formatBehind(behind: number | null): string {
+export function formatBehind({ behind, mayLackCopies }: Node): string {
+  if (mayLackCopies) return "may lack copies";
   if (behind === null) return "unknown";
   return behind === 0 ? "up to date" : formatMany(behind, "change");
 }

@@ -17,16 +17,16 @@ const AGAIN_MS = 5_000;
 const PREVIEW_AGAIN_MS = 30_000;
 const PRESETS = ["majority", "read-optimized", "write-optimized"];
 
-export function QuorumView({ status: { quorum: now, headline, nodes } }: { readonly status: Status }) {
+export function QuorumView({ status: { quorum: now, nextQuorum, moves, headline, nodes } }: { readonly status: Status }) {
   const [chosen, choose] = useState<Quorum>({ n: now.n, w: now.w, r: now.r });
   const { n, w, r } = chosen;
   const timesNow = useTimes(now.n);
   const timesThen = useTimes(n === now.n ? undefined : n);
   const times = n === now.n ? timesNow : timesThen;
   const isSound = w + r > n;
-  const isChanged = !isSame(chosen, now);
+  const isChanged = !isSame(chosen, now) || nextQuorum !== null;
   const preview = useAnswer(
-    JSON.stringify([n, w, r, now, headline.sentence]),
+    JSON.stringify([n, w, r, now, nextQuorum, headline.sentence]),
     () => ask<QuorumPreview>("quorum", { n, w, r }),
     isChanged ? PREVIEW_AGAIN_MS : AGAIN_MS,
   );
@@ -41,8 +41,17 @@ export function QuorumView({ status: { quorum: now, headline, nodes } }: { reado
         <h1>Quorum</h1>
         <p class="soft">
           How many copies each file has, how many of them a write waits for, and how many a read asks.{" "}
-          {now.sinceMs === null ? "This quorum is not in effect everywhere yet." : `In effect since ${when(now.sinceMs)}.`}
+          {now.sinceMs !== null && `In effect since ${when(now.sinceMs)}.`}
+          {now.sinceMs === null && nextQuorum === null && "This quorum is not in effect everywhere yet."}
         </p>
+        {nextQuorum && (
+          <p class="banner warning">
+            The quorum is still {specOf(now)}.{" "}
+            {moves?.waitsFor.length
+              ? `The change to ${specOf(nextQuorum)} waits: ${moves.waitsFor.join("; ")}.`
+              : `The change to ${specOf(nextQuorum)} has not finished yet.`}
+          </p>
+        )}
       </header>
       <div class="choose">
         <section class="chosen">
@@ -85,7 +94,7 @@ export function QuorumView({ status: { quorum: now, headline, nodes } }: { reado
               current={{ ...now, ...current, times: timesNow }}
               selected={selected && { ...chosen, ...selected, times }}
             />
-            {isChanged && isSound && <Plan quorum={chosen} {...change} />}
+            {isChanged && isSound && <Plan quorum={chosen} isCurrent={isSame(chosen, now)} {...change} />}
           </>
         )}
       </Loaded>
@@ -123,9 +132,13 @@ function Races({ quorum, times }: { readonly quorum: Quorum; readonly times: Quo
         <h2>Read latency</h2>
         <Race runners={runners((count) => readMs(times, { n, w, r: count }))} need={r} done="Answered" />
       </section>
-      <p class="soft">Estimated from the current latencies between the nodes.</p>
+      <p class="soft">Estimated from the requests of the last minute. Without any, or with too few nodes, it is unknown.</p>
     </section>
   );
+}
+
+function specOf({ n, w, r }: Quorum): string {
+  return `n=${n},w=${w},r=${r}`;
 }
 
 function isSame(a: Quorum, b: Quorum): boolean {
@@ -231,18 +244,26 @@ function Consequences({ current, selected }: { readonly current: Column; readonl
   );
 }
 
+interface PlanProps extends Pick<QuorumPreview, "plan" | "warning"> {
+  readonly quorum: Quorum;
+  /** The quorum is in force, so setting it takes back an unfinished change. */
+  readonly isCurrent: boolean;
+}
+
 /** The cost of the quorum change and its command, or why the cluster would refuse it. */
-function Plan({ quorum: { n, w, r }, plan, warning }: Pick<QuorumPreview, "plan" | "warning"> & { readonly quorum: Quorum }) {
+function Plan({ quorum: { n, w, r }, isCurrent, plan, warning }: PlanProps) {
+  const action = isCurrent ? "Take the change back" : "Apply this quorum";
   return (
     <section>
-      <h2>{plan === undefined ? "This quorum would be refused" : "Apply this quorum"}</h2>
+      <h2>{plan === undefined ? "This quorum would be refused" : action}</h2>
       <Failure>{warning}</Failure>
       {plan !== undefined && (
         <>
           <p class="soft">
-            The change would check {formatFiles(plan.files)}, and copy about {formatSize(plan.sizeBytes)}. That takes roughly{" "}
-            {formatDuration(plan.aboutMs)}; the cluster keeps serving meanwhile.
+            The change would check {formatFiles(plan.files)}, and copy about {formatSize(plan.sizeBytes)}.{" "}
+            {plan.waitsFor.length === 0 && `That takes roughly ${formatDuration(plan.aboutMs)}, and interrupts no requests.`}
           </p>
+          {plan.waitsFor.length > 0 && <p class="banner warning">The change cannot finish now: {plan.waitsFor.join("; ")}.</p>}
           <Command>{shellCommand`qdfs quorum set n=${n},w=${w},r=${r}`}</Command>
         </>
       )}

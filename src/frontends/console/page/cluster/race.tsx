@@ -24,6 +24,7 @@ export function Race({ runners, need, done: doneText }: RaceProps) {
   const done = doneText === undefined ? undefined : times[need - 1];
   const whole = (times.at(-1) ?? 1) * ROOM;
   const at = (ms: number): string => `${(ms / whole) * 100}%`;
+  const labelFrom = (ms: number) => ({ left: at(ms), maxWidth: `calc(100% - ${at(ms)} - 10px)` });
   return (
     <div class="race">
       {runners.map(({ name, place, ms, words }) => (
@@ -35,7 +36,7 @@ export function Race({ runners, need, done: doneText }: RaceProps) {
           <span class="track">
             {ms !== null && <i style={{ width: at(ms) }} />}
             {ms !== null && <b style={{ left: at(ms) }} />}
-            <span style={{ left: at(Math.max(ms ?? 0, ms === null ? 0 : (done ?? 0))) }} title={words}>
+            <span style={labelFrom(ms === null ? 0 : Math.max(ms, done ?? 0))} title={words}>
               {words}
             </span>
             {done !== undefined && <em style={{ left: at(done) }} />}

@@ -111,9 +111,11 @@ export function OneFile({ path, need, mayWrite, isReadOnly }: OneFileProps) {
       )}
       {file !== undefined && (
         <Loaded from={copies} doing="Comparing the copies">
-          {({ [path]: found }) => found && <CopyList found={found} need={need} path={path} />}
+          {({ [path]: found }) => found && <CopyList found={found} need={need} />}
         </Loaded>
       )}
+      {/* The link depends on no answer, because it is needed most while the file cannot be read. */}
+      {need > 0 && <a href={routeOf("explain", path)}>Explain a get or a put</a>}
     </aside>
   );
 }
@@ -286,15 +288,13 @@ function Versions({ path, newest, file, mayRestore }: VersionsProps) {
 interface CopyListProps {
   readonly found: FileCopies;
   readonly need: number;
-  readonly path: string;
 }
 
-function CopyList({ found, need, path }: CopyListProps) {
+function CopyList({ found, need }: CopyListProps) {
   return (
     <section>
       <div>
         <h3>{formatSafety(found, need)}</h3>
-        <a href={routeOf("explain", path)}>Explain a get or a put</a>
         {found.chunkCopies !== null && (need > 1 || found.chunkCopies !== 1) && (
           <p class="soft">
             Its content is spread over all nodes.{" "}
