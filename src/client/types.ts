@@ -376,7 +376,7 @@ export interface ListOptions {
   readonly limit?: number;
   /** Only entries after this path. */
   readonly after?: string;
-  /** Makes `trash` also list the old names of moved files, with `moved` set. */
+  /** Makes `trash` also list the old names of moved files, with `moved` set. Each name then shows its newest file. */
   readonly withMoved?: boolean;
   /** Do not wait for the DataNodes' change logs. The answer may be outdated. */
   readonly eventual?: boolean;

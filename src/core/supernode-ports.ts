@@ -186,7 +186,7 @@ export interface CatalogueQuery {
   readonly kind: ListKind;
   /** Only files of which an earlier version is kept. Subdirectories are listed in any case. */
   readonly restorable?: boolean;
-  /** Leaves out the old names of moved files. */
+  /** Leaves out the old names of moved files, except those that may also keep a deleted file (`isOnlyOldName`). */
   readonly withoutMoved?: boolean;
   /** Only paths after this one, in byte order; empty: from the start. */
   readonly after: string;

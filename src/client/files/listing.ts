@@ -1,9 +1,14 @@
+import { forEachConcurrently } from "../../core/base/concurrency/parallel.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
+import { codeOf, isOperatingFailure } from "../../core/base/errors.ts";
 import { type NodeNumber, type Path, parseNodeName } from "../../core/base/ids.ts";
+import { ifFound } from "../../core/base/if-found.ts";
 import { type NodeSelector, parseNodeSelector } from "../../core/cluster/membership/node-names.ts";
-import { CATALOGUE_BEHIND_MS, LIST_PAGE_MAX, RETRY_MAX_MS } from "../../core/limits.ts";
+import { CATALOGUE_BEHIND_MS, FILES_IN_FLIGHT, LIST_PAGE_MAX, RETRY_MAX_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
+import { COVERING_VERSIONS_MAX, type DeletedFile, deletedBeforeMove } from "../../core/register/deleted-file.ts";
 import {
+  Kind,
   type ListEntry,
   ListKind,
   type ListReply,
@@ -14,6 +19,8 @@ import type { MapHolder } from "../cluster/map-holder.ts";
 import type { SuperNodes } from "../cluster/super-node.ts";
 import type { ListOptions } from "../types.ts";
 import { refuseIncomplete } from "./incomplete.ts";
+import type { ReadPorts } from "./read.ts";
+import { versionsOf } from "./versions.ts";
 
 /** Whether another SuperNode may know more. */
 export function isIncomplete({ incomplete, ageMs = 0 }: { readonly incomplete: string; readonly ageMs?: number }): boolean {
@@ -42,13 +49,13 @@ export class Listing implements AsyncIterable<ListEntry> {
   ageMs = 0;
   /** The prefix is the path of a file, which is the only entry. */
   prefixIsFile = false;
-  readonly #ports: ListingPorts;
+  readonly #ports: ListingPorts & ReadPorts;
   readonly #prefix: Path;
   readonly #kind: ListKind;
   readonly #options: ListingOptions;
   readonly #select: NodeSelector | undefined;
 
-  constructor(ports: ListingPorts, prefix: Path, kind: ListKind, options: ListingOptions) {
+  constructor(ports: ListingPorts & ReadPorts, prefix: Path, kind: ListKind, options: ListingOptions) {
     this.#ports = ports;
     this.#prefix = prefix;
     this.#kind = kind;
@@ -92,14 +99,32 @@ export class Listing implements AsyncIterable<ListEntry> {
       this.incomplete ||= page.incomplete;
       this.ageMs = Math.max(this.ageMs, page.ageMs);
       this.prefixIsFile ||= page.prefixIsFile;
+      const entries = request.withoutMoved ? await this.#withoutOldNames(page.entries) : page.entries;
       // A deletion is a version, too. It follows the last restorable version, which the other fields describe.
       // In an async generator, this takes two thirds of the time of `yield*`.
-      for (const entry of page.entries) yield isTrash ? { ...entry, version: entry.version - 1 } : entry;
-      left -= page.entries.length;
+      for (const entry of entries) yield isTrash ? { ...entry, version: entry.version - 1 } : entry;
+      left -= entries.length;
       after = page.entries.at(-1)?.path ?? after;
       more = page.more && page.entries.length > 0;
     }
     if (!this.#options.allowIncomplete) refuseIncomplete(this.#prefix, this);
+  }
+
+  /** The catalogue does not know whether an old name also keeps a deleted file. If so, that file takes the entry's place. */
+  async #withoutOldNames(entries: readonly ListEntry[]): Promise<readonly ListEntry[]> {
+    const deleted = new Map<Path, ListEntry>();
+    const oldNames = entries.filter(({ moved }) => moved);
+    await forEachConcurrently(oldNames, FILES_IN_FLIGHT, async ({ moved: _moved, ...entry }) => {
+      try {
+        const options = { limit: COVERING_VERSIONS_MAX, acceptsDoubt: true };
+        const found = deletedBeforeMove((await ifFound(versionsOf(this.#ports, entry.path, options))) ?? []);
+        if (found !== undefined) deleted.set(entry.path, describing(entry, found));
+      } catch (error) {
+        if (!isOperatingFailure(error)) throw error;
+        this.incomplete ||= `the old name of a moved file could not be searched for a deleted one (${codeOf(error)})`;
+      }
+    });
+    return entries.flatMap((entry) => (entry.moved ? (deleted.get(entry.path) ?? []) : entry));
   }
 
   async #page(request: ListRequest, reachMs: number | undefined): Promise<ListReply> {
@@ -110,6 +135,13 @@ export class Listing implements AsyncIterable<ListEntry> {
       await sleep(this.#ports.runtime.timers, RETRY_MAX_MS);
     }
   }
+}
+
+/** The entry that the catalogue had for a file when it was deleted. */
+function describing(entry: ListEntry, { content, deletion }: DeletedFile): ListEntry {
+  const { sizeBytes, modifiedAtMs, checksum, kind } = content;
+  const { version, writtenAtMs, by } = deletion;
+  return { ...entry, sizeBytes, modifiedAtMs, checksum, link: kind === Kind.LINK, version, writtenAtMs, by };
 }
 
 /** What a complete listing shows of one file, which may be deleted. @throws QdfsError LISTING_INCOMPLETE */

@@ -4,6 +4,8 @@ import { typedName } from "../../core/base/path.ts";
 import { archivedName } from "../../core/base/register-name.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { OPERATION_BUDGET_MS } from "../../core/limits.ts";
+import { newestArchived } from "../../core/register/archived.ts";
+import { COVERING_VERSIONS_MAX, deletedBeforeMove } from "../../core/register/deleted-file.ts";
 import type { Version } from "../../core/wire/generated/messages.ts";
 import type { ChangeOptions, ChangeResult, RemoveOptions, RestoreResult } from "../types.ts";
 import { change } from "./change.ts";
@@ -32,7 +34,7 @@ async function restoreKept(
   }
 }
 
-/** Writes a kept version again, as a new one. `version` 0 means the last one of a deleted file. */
+/** Writes a kept version again, as a new one. `version` 0 means the last one of a deleted file, or else of a moved one. */
 export async function restore(
   ports: MutatePorts & ReadPorts & LevelPorts,
   path: Path,
@@ -52,7 +54,12 @@ export async function restore(
     throw new QdfsError("BAD_USAGE", `${path} is not deleted: give the number of an earlier version`, { hint });
   }
   const isContent = ({ tombstone }: Version) => !tombstone;
-  const last = head.history.find(isContent) ?? (await versionsOf(ports, path, options)).find(isContent);
+  const recent =
+    newestArchived(head) === 0
+      ? [head.current, ...head.history]
+      : await versionsOf(ports, path, { ...options, limit: COVERING_VERSIONS_MAX });
+  const last =
+    deletedBeforeMove(recent)?.content ?? recent.find(isContent) ?? (await versionsOf(ports, path, options)).find(isContent);
   if (last === undefined) throw new QdfsError("NOT_FOUND", `no version of ${path} is kept`, { path });
   // If somebody else has restored or written the file meanwhile, their version stays.
   const ifVersion = { version: head.current.version, random: head.current.operation.random };

@@ -33,7 +33,7 @@ export interface VersionSummary {
 export interface HeadSummary {
   /** Version 0: the file was never written, and the head only holds recorded refusals. */
   readonly current: VersionSummary;
-  /** The newest earlier version that is kept. */
+  /** The newest earlier version that is kept. After a move, it is the newest content, if there is any. */
   readonly previous: VersionSummary | undefined;
   /** Only for the old name of a moved file: the size of the version that was moved, or 0 if the head does not keep it. */
   readonly movedBytes?: number;
@@ -215,7 +215,7 @@ function readHead(reader: StrictReader): HeadSummary {
   const allSavedBytes = asCount(versions.reduce((sum, { savedBytes = 0 }) => sum + savedBytes, archiveSavedBytes));
   return {
     current: current ?? emptyVersion(),
-    previous,
+    previous: (current?.isMove && versions.find(({ tombstone }) => !tombstone)) || previous,
     storedBytes: asCount(storedBytes + archive.storedBytes),
     ...(allSavedBytes > 0 && { allSavedBytes }),
     oldVersions: asCount(oldVersions + archive.count),

@@ -8,6 +8,14 @@ export const MOVED_TO = "qdfs-moved-to";
 /** How many moves in a row are followed. */
 export const MOVES_MAX = 100;
 
+/** With this many kept versions, the old name of a moved file may also keep a deleted file (register/deleted-file.ts). */
+export const TWO_FILES_VERSIONS_MIN = 2;
+
+/** Whether the catalogue's entry alone shows that a name has nothing for the trash. */
+export function isOnlyOldName({ moved, oldVersions }: { readonly moved?: boolean; readonly oldVersions: number }): boolean {
+  return moved === true && oldVersions < TWO_FILES_VERSIONS_MIN;
+}
+
 export interface MoveRecord {
   readonly to: Path;
   /** The number of the version that the move has made there. */
@@ -26,8 +34,8 @@ export function moveOf({ tombstone, headers }: Pick<Version, "tombstone" | "head
 }
 
 /**
- * Whether a name is the old name of a moved file, and so not in the trash: the newest content that it keeps, if any, was moved
- * away. `versions` are those of its head, newest first.
+ * Whether a name is the old name of a moved file,: the newest content that it keeps, if any, was moved away.
+ * `versions` are those of its head, newest first.
  */
 export function isOldName<One extends Pick<Version, "version" | "tombstone">>(
   versions: readonly One[],

@@ -10,7 +10,9 @@ import { codeOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
 import { isKept, type Periods } from "../../core/cluster/retention/versioning.ts";
 import { CLOCK_AGREEMENT_MS } from "../../core/limits.ts";
+import { COVERING_VERSIONS_MAX, type DeletedFile, deletedBeforeMove } from "../../core/register/deleted-file.ts";
 import type { TimeSpan, Version } from "../../core/wire/generated/messages.ts";
+import { moveOf } from "../../core/wire/rename-record.ts";
 
 export const NULL = "null";
 
@@ -92,7 +94,7 @@ export async function keptVersions(
 }
 
 /** The newest versions. If an earlier attempt of a request has made one, it is among them. */
-export async function recentVersions(store: WithClient, path: Path): Promise<readonly FileVersion[]> {
+export async function recentVersions(store: WithClient, path: Path): Promise<readonly Version[]> {
   return await keptVersions(store, path, { limit: PAGE_MIN });
 }
 
@@ -118,9 +120,30 @@ export async function isSupersededAt({ client }: WithClient, path: Path, version
 }
 
 /** The newest stored version that is not a deletion. */
-export async function lastContent(store: WithClient, path: Path): Promise<FileVersion | undefined> {
+export async function lastContent(store: WithClient, path: Path): Promise<Version | undefined> {
   for await (const version of storedVersions(store, path)) if (!version.tombstone) return version;
   return undefined;
+}
+
+/** The deleted file that a name keeps from before a later file was moved away from it, if there is one. */
+export async function earlierDeleted(
+  store: WithClient,
+  path: Path,
+  recent: readonly Version[],
+): Promise<DeletedFile | undefined> {
+  // Most names have had no move, and their older versions need not be read.
+  if (!recent.some(moveOf)) return undefined;
+  return deletedBeforeMove(recent.length < PAGE_MIN ? recent : await keptVersions(store, path, { limit: COVERING_VERSIONS_MAX }));
+}
+
+/** What a restore from the trash brings back: the last version of the deleted file, or else of the moved one. */
+export async function deletedContent(store: WithClient, path: Path): Promise<Version | undefined> {
+  const recent = await recentVersions(store, path);
+  return (
+    (await earlierDeleted(store, path, recent))?.content ??
+    recent.find(({ tombstone }) => !tombstone) ??
+    (await lastContent(store, path))
+  );
 }
 
 /** All stored versions, newest first, with deletions. `below`: only those with a lower number. */

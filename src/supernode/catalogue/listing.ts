@@ -16,6 +16,7 @@ import {
   type UsageReply,
   type UsageRequest,
 } from "../../core/wire/generated/messages.ts";
+import { isOnlyOldName } from "../../core/wire/rename-record.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { Freshness } from "./freshness.ts";
 import type { ListingScope, ListingWait } from "./listing-wait.ts";
@@ -203,7 +204,7 @@ export class Listing {
   ): ListEntry | undefined {
     const file = isMarker(path) ? undefined : this.#shown.entry(path);
     if (file === undefined || file.tombstone !== (kind === ListKind.TRASH)) return undefined;
-    if ((restorable && file.oldVersions === 0) || (withoutMoved && file.moved)) return undefined;
+    if ((restorable && file.oldVersions === 0) || (withoutMoved && isOnlyOldName(file))) return undefined;
     return partitions === undefined || partitions.has(file.partition) ? listEntry(file) : undefined;
   }
 }

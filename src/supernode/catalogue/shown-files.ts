@@ -20,6 +20,7 @@ import type {
   NamesQuery,
 } from "../../core/supernode-ports.ts";
 import { Kind, type ListEntry, ListKind, type NameEntry } from "../../core/wire/generated/messages.ts";
+import { isOnlyOldName } from "../../core/wire/rename-record.ts";
 
 type Source = Pick<CatalogueStore, "entry" | "list" | "names" | "subdirectories" | "usage">;
 
@@ -117,7 +118,8 @@ function listedAs(query: CatalogueQuery, file: CatalogueFile): ListEntry | undef
   if (file.version === 0 || file.path === below || file.tombstone !== (query.kind === ListKind.TRASH)) return undefined;
   if (query.partitions?.has(file.partition) === false) return undefined;
   const end = query.recursive ? -1 : file.path.indexOf("/", below.length);
-  if (end === -1 && ((query.restorable && file.oldVersions === 0) || (query.withoutMoved && file.moved))) return undefined;
+  if (end === -1 && ((query.restorable && file.oldVersions === 0) || (query.withoutMoved && isOnlyOldName(file))))
+    return undefined;
   const directory = { ...NO_FILE, path: unmarked(file.path.slice(0, end + 1)), directory: true, by: "", link: false };
   const entry = end === -1 ? listEntry(file) : directory;
   return compareUtf8(entry.path, query.after) > 0 ? entry : undefined;

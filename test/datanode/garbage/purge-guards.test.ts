@@ -91,6 +91,27 @@ test("emptying the trash takes the old name of a moved file only together with t
   expect((await versions(...paths)).map((numbers) => numbers.includes(1))).toEqual([true, true, false]);
 });
 
+test("an earlier deleted file at the old name of a moved one goes with the trash of its own path only", async () => {
+  const { client, until, put, skip, versions } = await collectingCluster();
+  const paths = ["/versions", "/trash", "/recent", "/outside"];
+  for (const path of paths) await until(put(path).then(() => client.remove(path)));
+  skip(HOUR_MS / 2);
+  for (const path of paths) await until(client.put(path, Buffer.from("later")).then(() => client.move(path, `/to${path}`)));
+  await until(client.purge("/versions", { trash: false, versions: true }));
+  const purged = await until(client.purge("/trash", { trash: true, versions: false, olderMs: HOUR_MS / 4 }));
+  expect(purged).toMatchObject({ trashFiles: 1, trashBytes: SMALL.length, oldVersionBytes: 0, movedBytes: 0 });
+  await until(client.purge("/recent", { trash: true, versions: false, olderMs: HOUR_MS }));
+  await until(client.remove("/to/outside").then(() => client.purge("/to", { trash: true, versions: false })));
+  expect(await versions(...paths)).toEqual([
+    [4, 2, 1],
+    [4, 3, 2],
+    [4, 3, 2, 1],
+    [4, 2, 1],
+  ]);
+  const trash = await until(Array.fromAsync(client.trash("/")));
+  expect(trash).toMatchObject(["/outside", "/recent", "/versions"].map((path) => ({ path, sizeBytes: SMALL.length })));
+});
+
 test("a recently deleted file keeps its tombstone and all its versions, however old these are", async () => {
   const { client, until, put, skip, versions } = await collectingCluster();
   await until(put("/f", 2));

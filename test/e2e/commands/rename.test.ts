@@ -26,6 +26,21 @@ test.if(LONG)("of two `qdfs mv` of one file, one wins; `qdfs stat` shows the own
   }
 });
 
+test.if(LONG)("a deleted file stays in the trash when a later file of its name is moved", async () => {
+  await using cluster = await startCluster();
+  for (const name of ["a", "b"]) {
+    await putText(cluster, `/d/${name}`, "deleted");
+    await cluster.ok(["rm", `/d/${name}`]);
+    await putText(cluster, `/d/${name}`, "moved");
+    await cluster.ok(["mv", `/d/${name}`, `/e/${name}`]);
+  }
+  expect(await cluster.rows(["trash"])).toMatchObject(["/d/a", "/d/b"].map((path) => ({ path, version: 1, sizeBytes: 7 })));
+  expect(await cluster.rows(["restore", "-r", "--dry-run", "/d"])).toHaveLength(2);
+  await cluster.ok(["restore", "/d/a"]);
+  await cluster.ok(["restore", "-r", "--moved", "/d"]);
+  expect([await textOf(cluster, "/d/a"), await textOf(cluster, "/d/b")]).toEqual(["deleted", "moved"]);
+});
+
 test.if(LONG)("a move stays out of the trash, and its old names can be restored", async () => {
   await using cluster = await startCluster();
   for (const name of ["a", "b"]) await putText(cluster, `/old/${name}`, name);

@@ -93,12 +93,13 @@ test("the versions at an old name need the right to read the file where it is no
   await client.move(renamed, hidden, { trash: false });
   await put(renamed);
   expect([await statuses(guest), await statuses(writer)]).toEqual([[200, 401, 401], Array(3).fill(200)]);
-  for (const call of ["POST restore-files", "POST purge-files"])
-    expect((await guest.call(call, {}, [{ path, version: 4 }])).text).toContain("was moved");
+  expect((await guest.call("POST restore", { path, version: "4" })).text).toContain("was moved");
+  expect((await guest.call("POST purge-files", {}, [{ path, version: 4 }])).text).toContain("was moved");
   // Emptying the trash of a later file neither uncovers nor deletes them.
   await put(path).then(() => client.remove(path));
   expect((await guest.call("POST purge-files", {}, [{ path, version: 6 }])).json).toEqual([{ path }]);
-  expect((await guest.call("GET trash", { path: "/team/shared", withMoved: "" })).json.entries).toEqual([]);
+  const { entries } = (await guest.call("GET trash", { path: "/team/shared", withMoved: "" })).json;
+  expect(entries).toMatchObject([{ path, version: 1, isMoved: false }]);
   expect(await statuses(guest)).toEqual([200, 401, 401]);
   await client.move(hidden, path);
   expect(await statuses(guest)).toEqual([200, 200, 200]);
@@ -237,7 +238,9 @@ test("emptying the trash also deletes a file under its old names, as far as the 
   await put("/plain/other").then(() => client.move("/plain/other", "/plain/alive"));
   expect(await purgeAfter(root, "/plain/first", "/team/second", "/plain/third")).toBeUndefined();
   expect(await purgeAfter(guest, "/team/shared/there", "/team/shared/away", "/team/shared/there")).toBeUndefined();
-  expect(await purgeAfter(guest, "/team/hr/given", "/team/shared/given")).toContain("stays under a former name");
+  expect(await purgeAfter(guest, "/team/hr/given", "/team/shared/given")).toContain(
+    "stays under a former name, where you may not delete it",
+  );
   const gone = ["/plain/first", "/team/second", "/plain/third", "/team/shared/there", "/team/shared/away", "/team/shared/given"];
   expect(await Promise.all(gone.map(statusOf))).toEqual(gone.map(() => 404));
   expect([await statusOf("/plain/other"), await statusOf("/team/hr/given")]).toEqual([200, 200]);

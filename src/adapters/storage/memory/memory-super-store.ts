@@ -26,6 +26,7 @@ import type {
 } from "../../../core/supernode-ports.ts";
 import type { ClusterEvent, EventsRequest, NameEntry, StoredVote } from "../../../core/wire/generated/messages.ts";
 import { type ClusterMap, Kind, type ListEntry, ListKind } from "../../../core/wire/generated/messages.ts";
+import { isOnlyOldName } from "../../../core/wire/rename-record.ts";
 import { firstAfter, type LogDraft, type LoggedFile, noteErased, noteListed, type Steps, sequenceOf } from "../catalogue-log.ts";
 import { DirectoryChanges } from "../directory-times.ts";
 import { deletedSince, groupEntry, namePage, nameRange } from "../name-page.ts";
@@ -267,7 +268,7 @@ export class MemoryCatalogueStore implements CatalogueStore {
       if (partitions !== undefined && !partitions.has(file.partition)) continue;
       const end = recursive ? -1 : file.path.indexOf("/", below.length);
       if (restorable && end === -1 && file.oldVersions === 0) continue;
-      if (withoutMoved && end === -1 && file.moved) continue;
+      if (withoutMoved && end === -1 && isOnlyOldName(file)) continue;
       const path = end === -1 ? file.path : unmarked(file.path.slice(0, end + 1));
       found.set(`${path}${end === -1 ? "" : "/"}`, end === -1 ? fileEntry(file) : directoryEntry(path));
     }

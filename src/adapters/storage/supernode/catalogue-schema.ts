@@ -36,12 +36,15 @@
  */
 
 import { type Savings, savingsOf } from "../../../core/base/savings.ts";
+import { TWO_FILES_VERSIONS_MIN } from "../../../core/wire/rename-record.ts";
 import { type Database, damaged } from "../sqlite/sqlite.ts";
 import { isCount } from "../stored-values.ts";
 import { kindWithSums, matchesListedSum } from "./catalogue-sums.ts";
 
 /** Set in the column `kind` for the old name of a moved file. */
 export const MOVED_BIT = 0x80;
+/** With MOVED_BIT as its parameter, this is the opposite of `isOnlyOldName`. With 0, it is always true. */
+const NOT_LEFT_OUT = `(kind & ? = 0 OR old >= ${TWO_FILES_VERSIONS_MIN})`;
 
 /** SQL that empties the catalogue, which is then rebuilt from the DataNodes' change logs. */
 const EMPTIED = "DELETE FROM files; DELETE FROM directories; DELETE FROM totals; DELETE FROM cursors;";
@@ -292,7 +295,7 @@ export function catalogueStatements(database: Database) {
     putSoleOperation: prepare<[]>("INSERT OR REPLACE INTO sole_operations VALUES (?, ?, ?, ?, ?, ?)"),
     dropSoleOperation: prepare<[]>("DELETE FROM sole_operations WHERE sequence = ?"),
     filesBelow: prepare<ListedRow>(
-      `SELECT ${LISTED} FROM files WHERE deleted = ? AND path > ? AND path < ? AND old >= ? AND kind & ? = 0 AND ${WANTED}
+      `SELECT ${LISTED} FROM files WHERE deleted = ? AND path > ? AND path < ? AND old >= ? AND ${NOT_LEFT_OUT} AND ${WANTED}
        ORDER BY path LIMIT ?`,
     ),
     names: prepare<ListedRow>(
@@ -349,7 +352,7 @@ export function catalogueStatements(database: Database) {
       )
       SELECT ${LISTED.replace(/\w+/g, "files.$&")} FROM found CROSS JOIN asked CROSS JOIN files
       ON files.deleted = asked.deleted AND files.path = found.path
-      WHERE instr(substr(found.path, skip + 1), '/') = 0 AND old >= ? AND kind & ? = 0 AND ${WANTED} LIMIT ?
+      WHERE instr(substr(found.path, skip + 1), '/') = 0 AND old >= ? AND ${NOT_LEFT_OUT} AND ${WANTED} LIMIT ?
     `),
     directory: prepare<[id: number, files: number, size: number, stored: number, old: number, saved: number, allSaved: number]>(
       "SELECT id, files, size, stored, old, saved, all_saved FROM directories WHERE path = ?",

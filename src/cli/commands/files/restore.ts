@@ -7,8 +7,9 @@ import { ifFound } from "../../../core/base/if-found.ts";
 import { parseDirectoryPath, parseName, parseVersionedPath } from "../../../core/base/path.ts";
 import { isMarker } from "../../../core/base/register-name.ts";
 import { formatCount, formatFiles } from "../../../core/base/units.ts";
-import type { ListEntry, Version } from "../../../core/wire/generated/messages.ts";
+import type { Version } from "../../../core/wire/generated/messages.ts";
 import type { WritePurpose } from "../../../frontends/buckets/rule-guard.ts";
+import { deletedContent, lastContent, storedId } from "../../../frontends/buckets/versions.ts";
 import { requireRestorable } from "../../../frontends/past/restorable.ts";
 import { author } from "../../../host/local/author.ts";
 import { WriteCommand } from "../../base/write-command.ts";
@@ -29,7 +30,7 @@ export class RestoreCommand extends WriteCommand {
   static override usage = Command.Usage({
     details: `
       Makes an earlier version current again, by copying it to a new version, so nothing is lost. Without @V, it undeletes a
-      file from the trash. It first reads the version, and refuses one that is damaged or that a lifecycle rule would delete
+      file from the trash, or else brings back the file that was moved away from PATH. It first reads the version, and refuses one that is damaged or that a lifecycle rule would delete
       again at once.
 
       With -r, it undeletes every deleted file below a directory. With -r and --at, it rolls every file below the directory back
@@ -157,16 +158,17 @@ async function restoreTrash(
   restoreOne: RestoreOne,
 ): Promise<void> {
   const takesMoved = withMoved || (await hasOnlyOldNames(client, directory));
-  const trash = client.trash(directory, { withMoved: true, allowIncomplete: true });
-  let skipped = 0;
-  async function* chosen(): AsyncIterable<ListEntry> {
-    for await (const entry of trash) {
-      if (takesMoved || !entry.moved) yield entry;
-      else skipped += 1;
-    }
-  }
-  await manyAtOnce(output, directory, chosen(), ({ path }) => attemptAny(report, path, () => restoreOne({ path, version: 0 })));
+  const trash = client.trash(directory, { withMoved: takesMoved, allowIncomplete: true });
+  const listed = new Set<Path>();
+  await manyAtOnce(output, directory, trash, ({ path, moved }) => {
+    listed.add(path);
+    return attemptAny(report, path, () => restoreOne({ path, version: 0 }, moved));
+  });
   output.failLater(listingFailure(directory, trash));
+  let skipped = 0;
+  if (!takesMoved && trash.incomplete === "")
+    for await (const { path, moved } of client.trash(directory, { withMoved: true, allowIncomplete: true }))
+      if (moved && !listed.has(path)) skipped += 1;
   if (skipped > 0) output.notice(`skipped the old names of moved files (${formatCount(skipped)}); add --moved to restore them`);
   if (report.isEmpty && trash.incomplete === "")
     throw new QdfsError("NOT_FOUND", `no deleted file below ${directory} is kept`, { path: directory });
@@ -180,7 +182,8 @@ async function hasOnlyOldNames(client: Client, directory: Path): Promise<boolean
   return true;
 }
 
-type RestoreOne = (file: TypedFile) => Promise<void>;
+/** With `isMoved`, version 0 is the file that was moved away, even if the name also keeps a deleted one. */
+type RestoreOne = (file: TypedFile, isMoved?: boolean) => Promise<void>;
 
 async function restorer(client: Client, output: Output, { dryRun, noVerify }: RestoreCommand): Promise<RestoreOne> {
   const [{ Buckets }, { realRuntime }] = await Promise.all([
@@ -189,24 +192,34 @@ async function restorer(client: Client, output: Output, { dryRun, noVerify }: Re
   ]);
   const store = { client, buckets: new Buckets(client, realRuntime("quiet")) };
   if (dryRun)
-    return async ({ path, version }) => {
-      const source = await sourceOf(client, path, version);
+    return async ({ path, version }, isMoved = false) => {
+      const { source } = await sourceOf(client, path, version, isMoved);
       if (source === undefined) throw new QdfsError("NOT_FOUND", `${path} is no longer in the trash`, { path });
       await requireRestorable(store, path, source, false);
       await previewRestore(client, output, path, source.version);
     };
-  const restoring = async ({ path, version }: TypedFile) => {
-    const source = await ifFound(sourceOf(client, path, version));
-    if (source !== undefined) await requireRestorable(store, path, source, !noVerify);
-    return await client.restore(path, version, { by: author() });
-  };
-  return async (file) => await sayRestored(client, output, await onVersion(client, output, file, restoring, FOR_DIRECTORIES));
+  const restoring =
+    (isMoved: boolean) =>
+    async ({ path, version }: TypedFile) => {
+      const { source, tombstone } = (await ifFound(sourceOf(client, path, version, isMoved))) ?? {};
+      if (source !== undefined) await requireRestorable(store, path, source, !noVerify);
+      if (source === undefined || tombstone === undefined) return await client.restore(path, version, { by: author() });
+      // If somebody has restored or written the file meanwhile, their version stays.
+      return await client.restore(path, source.version, { by: author(), ifVersion: storedId(tombstone) });
+    };
+  return async (file, isMoved = false) =>
+    await sayRestored(client, output, await onVersion(client, output, file, restoring(isMoved), FOR_DIRECTORIES));
 }
 
-/** The version that would be restored. If there is none, `Client.restore` explains why. */
-async function sourceOf(client: Client, path: Path, version: number): Promise<Version | undefined> {
-  if (version !== 0) return await client.head(path, { version });
-  const [current, previous] = await client.versions(path, { limit: 2 });
-  if (!current?.tombstone) return undefined;
-  return previous?.tombstone ? (await client.versions(path)).find(({ tombstone }) => !tombstone) : previous;
+/** The version that would be restored, and the tombstone that it would follow. If there is none, `Client.restore` explains why. */
+async function sourceOf(
+  client: Client,
+  path: Path,
+  version: number,
+  isMoved: boolean,
+): Promise<{ readonly source?: Version | undefined; readonly tombstone?: Version }> {
+  if (version !== 0) return { source: await client.head(path, { version }) };
+  const [tombstone] = await client.versions(path, { limit: 1 });
+  if (!tombstone?.tombstone) return {};
+  return { source: await (isMoved ? lastContent : deletedContent)({ client }, path), tombstone };
 }

@@ -15,7 +15,8 @@ export class TrashCommand extends ClientCommand {
       undeletes a file, and \`qdfs purge\` empties the trash.
 
       A moved file is not in the trash. Its versions stay at its old name for as long as deleted files stay in the trash, and
-      can be restored in the same way.
+      can be restored in the same way. If a file was deleted under that name before, the trash still lists that one, and
+      \`qdfs restore PATH\` brings it back. With --moved, each name is listed with its newest file.
     `,
     examples: [
       ["All deleted files", "$0 trash"],

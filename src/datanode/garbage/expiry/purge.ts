@@ -20,6 +20,7 @@ import { isLocked } from "../../../core/cluster/retention/locks.ts";
 import { orphanAgeMs } from "../../../core/cluster/retention/retention.ts";
 import { OPERATION_BUDGET_MS } from "../../../core/limits.ts";
 import { archivedAt, archivedCount, hasStayedOld, isArchived, newestArchived } from "../../../core/register/archived.ts";
+import { deletedBeforeMove } from "../../../core/register/deleted-file.ts";
 import { isLive } from "../../../core/register/head.ts";
 import { inlineBytesOf } from "../../../core/register/part.ts";
 import { readableHead } from "../../../core/wire/codec.ts";
@@ -98,26 +99,29 @@ export class Purge {
   async #purgeFile(path: Path, head: Head): Promise<void> {
     const { coordinator, release } = this.#parts;
     const { counts } = this;
-    const followsFile = !covers(this.#scope, head) && (await this.#deletedName(head)) !== undefined;
+    // Outside its path, a purge takes only what a moved file has left, and no other deleted file of that name.
+    const scope = isAtOrBelow(path, this.#scope.prefix) ? this.#scope : { ...this.#scope, trash: false };
+    const followsFile = !covers(scope, head) && (await this.#deletedName(head)) !== undefined;
     const scopeFor = ({ current }: Head): PurgeScope =>
-      followsFile && current.operation.random === head.current.operation.random
-        ? { ...this.#scope, versions: true }
-        : this.#scope;
-    if (!covers(scopeFor(head), head) || (await this.#skips(path, head))) return;
+      followsFile && current.operation.random === head.current.operation.random ? { ...scope, versions: true } : scope;
+    const isCovered = (newest: Head): boolean => covers(scopeFor(newest), newest) || coversEarlierFile(scope, newest);
+    if (!isCovered(head) || (await this.#skips(path, head))) return;
     let locked = 0;
-    const isInTrash = !isLive(head) && !isMovedAway(head);
+    const earlier = earlierDeletion(head);
+    const isInTrash = hasTrash(scope, head);
     this.mayHaveOldNames ||= isInTrash && mayHaveMoved(head);
     const moved = isMovedAway(head) ? head.history.find(({ tombstone }) => !tombstone) : undefined;
     const count = (dropped: readonly Version[]): void => {
       for (const { version, sizeBytes, tombstone } of dropped) {
-        const kind = isInTrash ? "trashBytes" : version === moved?.version ? "movedBytes" : "oldVersionBytes";
+        const isTrash = isInTrash && version <= (earlier?.version ?? version);
+        const kind = isTrash ? "trashBytes" : version === moved?.version ? "movedBytes" : "oldVersionBytes";
         counts[kind] += sizeBytes;
         if (kind === "oldVersionBytes" && !tombstone && !isMarker(path)) counts.oldVersions += 1;
       }
     };
     let isWhole = true;
     // A file that has been written again has left the trash, but its old versions are still old.
-    const isDue = (newest: Head): boolean => this.#scope.versions || covers(scopeFor(newest), newest);
+    const isDue = (newest: Head): boolean => this.#scope.versions || isCovered(newest);
     const discard = async (version: Version): Promise<void> => {
       const mayGo = (newest: Head): boolean => hasStayedOld(version, head, newest) && isDue(newest);
       const result = this.#scope.dryRun ? "discarded" : await this.#discard(path, version, mayGo);
@@ -125,7 +129,8 @@ export class Purge {
       else if (result === "locked") locked += 1;
       else if (result !== "gone") isWhole = false;
     };
-    for await (const version of this.#dueInArchive(path, head)) {
+    // The archive is older than the head, so it belongs to the earlier file if there is one.
+    for await (const version of earlier && !isInTrash ? [] : this.#dueInArchive(path, head)) {
       if (this.#isLocked(version)) locked += 1;
       else await discard(version);
     }
@@ -425,13 +430,36 @@ function isMovedAway({ current, history }: Head): boolean {
   return isOldName([current, ...history], (version) => moveOf(version) !== undefined);
 }
 
+/** The deletion of an earlier file, if this is the old name of a later one. That file is in the trash. */
+function earlierDeletion(head: Head): Version | undefined {
+  return isMovedAway(head) ? deletedBeforeMove([head.current, ...head.history])?.deletion : undefined;
+}
+
+function coversEarlierFile({ trash, beforeMs }: PurgeScope, head: Head): boolean {
+  const deletion = trash ? earlierDeletion(head) : undefined;
+  return deletion !== undefined && deletion.writtenAtMs <= beforeMs;
+}
+
+/** Whether the purge finds a deleted file at this name. */
+function hasTrash(scope: PurgeScope, head: Head): boolean {
+  return isMovedAway(head) ? coversEarlierFile(scope, head) : !isLive(head);
+}
+
 /** A moved version has a file ID. So may those that are archived, or that an interrupted purge has dropped. */
 function mayHaveMoved(head: Head): boolean {
   return head.history.length === 0 || newestArchived(head) > 0 || head.history.some(({ fileId }) => fileId);
 }
 
-/** The old versions in the head that were replaced in time. */
+/** The old versions in the head that the purge takes. Those of an earlier deleted file go only with the trash. */
 function dueIn(scope: PurgeScope, head: Head): readonly Version[] {
+  const due = replacedInTime(scope, head);
+  const deletion = earlierDeletion(head);
+  if (deletion === undefined) return due;
+  if (!coversEarlierFile(scope, head)) return due.filter(({ version }) => version > deletion.version);
+  return covers(scope, head) ? due : head.history.filter(({ version }) => version < deletion.version);
+}
+
+function replacedInTime(scope: PurgeScope, head: Head): readonly Version[] {
   const { current, history } = head;
   if (!covers(scope, head)) return [];
   return history.filter((_, at) => (history[at - 1] ?? current).writtenAtMs <= scope.beforeMs);

@@ -22,11 +22,11 @@ const NEVER = Number.POSITIVE_INFINITY;
 export async function trashEntry(request: ConsoleRequest, entry: ListEntry): Promise<TrashEntry> {
   const { path, writtenAtMs } = entry;
   const { lifecycle = [], keep, objectLock } = (await settingsOf(request, path)) ?? {};
-  // A restore brings back the newest content, which can lie behind several delete markers.
+  // A restore brings back the newest content, which can lie behind several delete markers, or behind a moved file.
   let [content, deletion]: (FileVersion | undefined)[] = [];
   let newerOld = -1;
   for await (const version of storedVersions(request, path)) {
-    if (!version.tombstone) {
+    if (!version.tombstone && version.version <= entry.version) {
       content = version;
       break;
     }

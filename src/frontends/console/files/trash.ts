@@ -5,6 +5,7 @@ import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts"
 import { codeOf, QdfsError } from "../../../core/base/errors.ts";
 import { ifFound } from "../../../core/base/if-found.ts";
 import { formatMany } from "../../../core/base/units.ts";
+import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
 import { isLocked } from "../../../core/cluster/retention/locks.ts";
 import { ownKeepMs } from "../../../core/cluster/retention/mirror-keep.ts";
 import { isKept } from "../../../core/cluster/retention/versioning.ts";
@@ -12,7 +13,7 @@ import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
 import { moveOf } from "../../../core/wire/rename-record.ts";
 import { bucketOf } from "../../buckets/bucket-name.ts";
 import { areSettingsHidden, protectWindow, WRITE_RULES } from "../../buckets/object-writes.ts";
-import { keptVersions, storedId, storedVersions } from "../../buckets/versions.ts";
+import { earlierDeleted, recentVersions, storedId, storedVersions } from "../../buckets/versions.ts";
 import type { TrashEntry, TrashPage } from "../models/file-model.ts";
 import type { ConsoleRequest, UncheckedRequest } from "../requests/call.ts";
 import { settingsOf } from "../requests/deletion-rules.ts";
@@ -47,15 +48,15 @@ const oldNamesOfBatch = new WeakMap<UncheckedRequest, OldNames>();
 
 /**
  * Permanently deletes the versions of a deleted file, also at its old names, except for locked ones. `listed` is the version that
- * the trash has shown, which precedes the deletion. So a file that has been restored or written since is left alone.
+ * the trash has shown, which precedes the deletion. So a file that has been restored or written since is left alone. The result
+ * says if another bucket keeps the file under an old name.
  * @throws QdfsError ACCESS_DENIED, VERSION_DIFFERS; NOT_ALLOWED: some versions stay
  */
-export async function purge(unchecked: UncheckedRequest, path: string, listed: number): Promise<void> {
+export async function purge(unchecked: UncheckedRequest, path: string, listed: number): Promise<{ readonly keptBy?: string }> {
   const request = await unchecked.permit(onObject("DeleteObjectVersion", path, listed + 1));
-  const [deletion] = await keptVersions(request, path, { limit: 1 });
-  if (deletion === undefined) return;
-  if (!deletion.tombstone || deletion.version !== listed + 1)
-    throw new QdfsError("VERSION_DIFFERS", "it has been restored or written meanwhile, and was left alone", { path });
+  const chosen = await chosenFile(request, path, listed);
+  if (chosen === undefined) return {};
+  const { deletion, above } = chosen;
   const fileIds = await fileIdsOf(request, path, deletion);
   // Only operators may delete what the move of another file has left. Its tombstone also keeps those versions from being read.
   const isSpared = (version: FileVersion): boolean => !request.rights.isOperator && isMoveOfOther(version, fileIds);
@@ -63,29 +64,49 @@ export async function purge(unchecked: UncheckedRequest, path: string, listed: n
   const oldNames = oldNamesOfBatch.get(unchecked) ?? new OldNames();
   oldNamesOfBatch.set(unchecked, oldNames);
   const eraser = new Eraser(unchecked, request);
-  let staysElsewhere = false;
   try {
     // The old names come first, because only the file's own versions lead to them.
-    for (const name of await oldNames.of(request.client, fileIds))
-      if (!(await eraser.eraseOldName(name, path))) staysElsewhere = true;
+    for (const name of await oldNames.of(request.client, fileIds)) await eraser.eraseOldName(name, path);
     for await (const version of storedVersions(request, path, deletion.version)) {
-      if (isSpared(version)) break;
+      if (version.version <= above || isSpared(version)) break;
       await eraser.erase(path, version);
     }
   } catch (error) {
     if (eraser.deleted === 0 || !(error instanceof QdfsError)) throw error;
     throw new QdfsError("NOT_ALLOWED", `only ${formatMany(eraser.deleted, "version")} could be deleted: ${error.message}`);
   }
-  const { deleted, locked } = eraser;
+  const { deleted, locked, keptBy, wasRefused } = eraser;
   if (locked > 0)
     throw new QdfsError("NOT_ALLOWED", `object lock protects ${formatMany(locked, "version")}; ${deleted} deleted`, { path });
   // Versioning would keep the delete marker forever. Any other deletion expires, and mirrors and sync read it until then.
   const { versioned = [], keep } = (await settingsOf(request, path)) ?? {};
   if (isKept(versioned, deletion.writtenAtMs) && ownKeepMs(keep) === undefined) await eraser.erase(path, deletion);
-  if (staysElsewhere)
-    throw new QdfsError("NOT_ALLOWED", "it was deleted here, but stays under a former name, which an administrator must purge", {
+  if (wasRefused)
+    throw new QdfsError("NOT_ALLOWED", "it was deleted here, but stays under a former name, where you may not delete it", {
       path,
     });
+  return keptBy.size === 0 ? {} : { keptBy: [...keptBy].join(" and ") };
+}
+
+/**
+ * The versions of the listed file lie between the number `above` and its `deletion`. A name can keep both a deleted file and a
+ * later one that was moved away, and each is deleted on its own. @throws QdfsError VERSION_DIFFERS
+ */
+async function chosenFile(
+  request: ConsoleRequest,
+  path: string,
+  listed: number,
+): Promise<{ readonly deletion: FileVersion; readonly above: number } | undefined> {
+  const recent = await recentVersions(request, path);
+  const [current] = recent;
+  if (current === undefined) return undefined;
+  const earlier = (await earlierDeleted(request, path, recent))?.deletion;
+  if (earlier?.version === listed + 1) return { deletion: earlier, above: 0 };
+  if (!current.tombstone || current.version !== listed + 1)
+    throw new QdfsError("VERSION_DIFFERS", "it has been restored or written meanwhile, and was left alone", { path });
+  if (earlier === undefined) return { deletion: current, above: 0 };
+  const keepsMoved = recent.some(({ tombstone, version }) => !tombstone && version > earlier.version);
+  return keepsMoved ? { deletion: current, above: earlier.version } : { deletion: earlier, above: 0 };
 }
 
 /** The IDs that the versions of a deleted file may have got in a move, back to where another file was moved away. */
@@ -108,6 +129,10 @@ function isMoveOfOther(version: FileVersion, fileIds: ReadonlySet<string>): bool
 class Eraser {
   deleted = 0;
   locked = 0;
+  /** What keeps the file under an old name, as in "the history of photos". */
+  readonly keptBy = new Set<string>();
+  /** Whether the caller may not delete the file under one of its old names. */
+  wasRefused = false;
   readonly #unchecked: UncheckedRequest;
   readonly #request: ConsoleRequest;
 
@@ -130,16 +155,21 @@ class Eraser {
     this.deleted += 1;
   }
 
-  /** Returns false if the caller may not delete there, or has not been asked about the versioning of that bucket. */
-  async eraseOldName({ path, versions }: OldName, deletedPath: string): Promise<boolean> {
-    if (versions.length === 0) return true;
-    if (bucketOf(path) !== bucketOf(deletedPath) && (await settingsOf(this.#request, path))?.versioned?.length) return false;
+  /** The user has not been asked about the versioning of another bucket, so that keeps its versions, as a history does. */
+  async eraseOldName({ path, versions }: OldName, deletedPath: string): Promise<void> {
+    const [newest] = versions;
+    if (newest === undefined) return;
+    const bucket = bucketOf(path);
     try {
-      for (const version of versions) await ifFound(this.erase(path, version));
-      return true;
+      // Only those who may delete there learn the bucket's name.
+      await this.#unchecked.permit(onObject("DeleteObjectVersion", path, newest.version));
+      if (bucket !== bucketOf(deletedPath) && (await settingsOf(this.#request, path))?.versioned?.length)
+        this.keptBy.add(`the versioning of ${bucket}`);
+      else for (const version of versions) await ifFound(this.erase(path, version));
     } catch (error) {
-      if (codeOf(error) !== "ACCESS_DENIED") throw error;
-      return false;
+      if (error instanceof BucketError && error.code === "AccessDenied") this.keptBy.add(`the history of ${bucket}`);
+      else if (codeOf(error) === "ACCESS_DENIED") this.wasRefused = true;
+      else throw error;
     }
   }
 }

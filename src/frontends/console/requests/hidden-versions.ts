@@ -4,7 +4,7 @@
  */
 import { markerOf } from "../../../core/base/register-name.ts";
 import type { ListEntry } from "../../../core/wire/generated/messages.ts";
-import { hasBegun, lastContent } from "../../buckets/versions.ts";
+import { deletedContent, hasBegun } from "../../buckets/versions.ts";
 import { isShownByS3 } from "../../s3-protocol/find-version.ts";
 import type { ConsoleRequest } from "./call.ts";
 import { settingsOf } from "./deletion-rules.ts";
@@ -30,6 +30,6 @@ export async function isVisibleInTrash(request: ConsoleRequest, { path, writtenA
   if (predatesBucket(settings, writtenAtMs)) return false;
   if (await request.rights.allows(onHiddenVersions(path))) return true;
   const periods = settings?.versioned ?? [];
-  const content = hasBegun(periods, writtenAtMs) ? await lastContent(request, path) : undefined;
+  const content = hasBegun(periods, writtenAtMs) ? await deletedContent(request, path) : undefined;
   return content !== undefined && (await isShownByS3(request, path, periods, content.version));
 }

@@ -1,0 +1,78 @@
+/** The trash of names that moved files have left. */
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { DAY_MS } from "../../../src/core/base/units.ts";
+import { allow, ROOT_KEY, SharedConsole, userWith, type Visitor } from "./shared-console.ts";
+
+let served: SharedConsole;
+let root: Visitor;
+let anna: Visitor;
+
+const put = (path: string, text: string) => served.s3.client.put(path, Buffer.from(text));
+const textOf = async (path: string) => Buffer.from((await served.s3.client.read(path)).bytes).toString();
+const trashOf = async (path: string, visitor = anna, query = {}) =>
+  (await visitor.call("GET trash", { path, ...query })).json.entries;
+const contentsOf = async (path: string) =>
+  (await served.s3.client.versions(path)).flatMap(({ version, tombstone }) => (tombstone ? [] : version));
+
+/** Deletes a file, writes another one of its name, and renames that. */
+async function cover(path: string): Promise<void> {
+  const { client } = served.s3;
+  await put(path, "deleted").then(() => client.remove(path));
+  await put(path, "later").then(() => client.move(path, `${path} renamed`));
+}
+
+beforeAll(async () => {
+  served = await SharedConsole.start("open");
+  await Promise.all([
+    served.buckets.create("docs", "test"),
+    served.buckets.create("versioned", "test", true),
+    served.buckets.create("kept", "test", false, { keep: { forMs: DAY_MS, isOwn: true } }),
+    served.changeUsers(userWith("anna", allow(["*"], ["docs", "docs/*"]))),
+  ]);
+  [root, anna] = await Promise.all([served.signIn(ROOT_KEY.accessKey), served.signIn("anna")]);
+});
+
+afterAll(() => served?.[Symbol.asyncDispose]());
+
+test("a deleted file is listed and restored although a later file of its name was renamed", async () => {
+  const { client } = served.s3;
+  for (const name of ["a", "b"]) await cover(`/docs/restored/${name}`);
+  const path = "/docs/restored/a";
+  expect(await trashOf("/docs/restored")).toMatchObject([{ path, version: 1, sizeBytes: 7, isMoved: false }, {}]);
+  expect((await anna.call("POST restore-files", {}, [{ path }])).json).toEqual([{ path }]);
+  await client.restore("/docs/restored/b", 0);
+  expect(await Promise.all([path, "/docs/restored/b", `${path} renamed`].map(textOf))).toEqual(["deleted", "deleted", "later"]);
+});
+
+test("a file that was edited or restored before its move is not in the trash, and uses up no place on a page", async () => {
+  const { client } = served.s3;
+  const [edited, restored] = ["/docs/harmless/a", "/docs/harmless/b"];
+  for (const path of [edited, edited, restored]) await put(path, path);
+  await client.remove(restored).then(() => client.restore(restored, 0));
+  for (const path of [edited, restored]) await client.move(path, `${path} renamed`);
+  await cover("/docs/harmless/c");
+  expect(await Array.fromAsync(client.trash("/docs/harmless", { limit: 1 }))).toMatchObject([{ path: "/docs/harmless/c" }]);
+});
+
+test("the deleted and the moved file of one name are deleted permanently each on its own", async () => {
+  const [first, second] = ["/docs/first/a", "/docs/second/a"];
+  for (const path of [first, second]) await cover(path);
+  expect((await anna.call("POST purge-files", {}, await trashOf("/docs/first"))).json).toEqual([{ path: first }]);
+  expect([await contentsOf(first), await trashOf("/docs/first")]).toEqual([[3], []]);
+
+  await root.call("POST purge-files", {}, await trashOf("/docs/second", root, { withMoved: "" }));
+  expect(await contentsOf(second)).toEqual([1]);
+  expect((await anna.call("POST purge-files", {}, await trashOf("/docs/second"))).json).toEqual([{ path: second }]);
+  expect(await contentsOf(second)).toEqual([]);
+});
+
+test("files that came from buckets with a history or versioning leave the trash, and stay in those buckets", async () => {
+  const { client } = served.s3;
+  for (const bucket of ["kept", "versioned"]) {
+    await put(`/${bucket}/a`, bucket);
+    await client.move(`/${bucket}/a`, `/docs/came/${bucket}`).then(() => client.remove(`/docs/came/${bucket}`));
+  }
+  const { json } = await root.call("POST purge-files", {}, await trashOf("/docs/came"));
+  expect(json.map(({ failure }) => failure)).toEqual([undefined, undefined]);
+  expect([await trashOf("/docs/came"), await contentsOf("/kept/a"), await contentsOf("/versioned/a")]).toEqual([[], [1], [1]]);
+});
