@@ -211,7 +211,9 @@ async function restorer(client: Client, output: Output, { dryRun, noVerify }: Re
     await sayRestored(client, output, await onVersion(client, output, file, restoring(isMoved), FOR_DIRECTORIES));
 }
 
-/** The version that would be restored, and the tombstone that it would follow. If there is none, `Client.restore` explains why. */
+/**
+ * The version that would be restored, and the tombstone that it would follow. If there is none, `Client.restore` explains why.
+ */
 async function sourceOf(
   client: Client,
   path: Path,
