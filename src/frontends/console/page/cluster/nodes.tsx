@@ -229,7 +229,7 @@ function Leaving({ node: { id } }: { readonly node: Node }) {
     return (
       <section>
         <h2>This node cannot be drained now</h2>
-        <p class="soft">{answer.refusal}</p>
+        <p class="soft">{answer.refusal}.</p>
       </section>
     );
   return (

@@ -144,7 +144,7 @@ function Forecast({ warnings }: { readonly warnings: readonly string[] }) {
   const [first] = warnings;
   return (
     <dd class={first && "warning"}>
-      {first === undefined ? "No warning" : `${formatMany(warnings.length, "disk")} short of space`}
+      {first === undefined ? "No warning" : `${formatMany(warnings.length, "node")} short of space`}
       <small>{first ?? "looks 30 days ahead, after 12 days of use"}</small>
     </dd>
   );
