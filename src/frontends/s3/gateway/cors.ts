@@ -1,6 +1,5 @@
 /** Cross-origin resource sharing (CORS): the rules that say which web pages may use a bucket and its views. */
 
-import { wholeNumber } from "../../../core/base/units.ts";
 import type { CorsRule } from "../../../core/bucket-settings/settings.ts";
 import type { Buckets } from "../../buckets/buckets.ts";
 import { XML_TAGS_MAX, type XmlNode } from "../../s3-protocol/parse-xml.ts";
@@ -103,7 +102,7 @@ function ruleIn(node: XmlNode): CorsRule {
     methods: all("AllowedMethod"),
     headers: all("AllowedHeader"),
     exposed: all("ExposeHeader"),
-    ...(maxAge !== undefined && { maxAgeSec: wholeNumber(maxAge) }),
+    ...(maxAge !== undefined && { maxAgeSec: Number(maxAge) }),
   };
   validateRule(rule, maxAge);
   return rule;
