@@ -87,8 +87,8 @@ test.if(LONG && BROWSER !== undefined)("a folder is given to a user and made pub
   await signIn(page, "anna");
   await page.getByRole("link", { name: "team" }).click();
   await page.getByText("You have access to these folders").waitFor();
-  await page.getByRole("button", { name: "New folder" }).waitFor();
-  expect(await page.getByRole("button", { name: "Upload" }).count()).toBe(0);
+  await page.getByRole("link", { name: "Trash" }).waitFor();
+  expect(await page.getByRole("button", { name: /Upload|New folder/ }).count()).toBe(0);
   await inspect(page);
   await page.getByRole("link", { name: "plans/2030/" }).click();
   await page.getByRole("link", { name: "q1.txt" }).waitFor();

@@ -74,6 +74,12 @@ describe.concurrent.each(LONG ? (["secure", "open"] as const) : (["secure"] as c
     expect(fieldOf(await retain({ mode: "GOVERNANCE", period: "2" }))).toBe("mode");
     await root.call("POST change-bucket", { ...query, versions: "on" });
     expect(fieldOf(await retain({ mode: "GOVERNANCE", period: "101", unit: "years" }))).toBe("period");
+    for (const period of ["0x10", "1e1", "0b11", "2.0", ""]) {
+      expect(fieldOf(await retain({ mode: "GOVERNANCE", period }))).toBe("period");
+      const rule = `<Rule><DefaultRetention><Mode>GOVERNANCE</Mode><Days>${period}</Days></DefaultRetention></Rule>`;
+      const body = `<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>${rule}</ObjectLockConfiguration>`;
+      expect((await served.s3.send("PUT", "/locked?object-lock", body)).text).toContain("InvalidRetentionPeriod");
+    }
     expect([fieldOf(await retain({ period: "2" })), (await retain({})).code]).toEqual(["mode", "OK"]);
     expect((await served.s3.send("GET", "/locked?object-lock")).status).toBe(404);
     await retain({ mode: "GOVERNANCE", period: "2", unit: "years" });

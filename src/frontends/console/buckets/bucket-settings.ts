@@ -2,6 +2,7 @@
 
 import { ignoreFailure } from "../../../core/base/errors.ts";
 import { prefixMistake, typedPrefix } from "../../../core/base/typed-path.ts";
+import { parseCount } from "../../../core/base/units.ts";
 import { requestedLock } from "../../../core/bucket-settings/binding.ts";
 import type { BucketSettings } from "../../../core/bucket-settings/settings.ts";
 import { checkedMode, defaultRetention } from "../../s3/gateway/object-lock.ts";
@@ -98,7 +99,8 @@ export async function putRetention(request: ConsoleRequest, name: string): Promi
   const { mode = "", period = "", unit = "days" } = await fieldsIn(request, ["mode", "period", "unit"]);
   if (unit !== "days" && unit !== "years") throw fieldError("unit", "The unit must be days or years.");
   if (mode !== "") parseField("mode", () => checkedMode(mode));
-  const objectLock = mode === "" ? {} : parseField("period", () => defaultRetention(mode, Number(period), unit));
+  const objectLock =
+    mode === "" ? {} : parseField("period", () => defaultRetention(mode, parseCount(period, "This field", 1), unit));
   if (mode !== "" || (await buckets.requireCurrent(name)).objectLock !== undefined)
     await atField(
       "mode",

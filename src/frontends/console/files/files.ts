@@ -153,7 +153,7 @@ export async function details(request: ConsoleRequest, path: string): Promise<Fi
   const current = await request.client.head(path);
   if (current === undefined) throw new QdfsError("NOT_FOUND", `${path} does not exist`, { path });
   request.requireJudged(path, current);
-  const { version, sizeBytes, modifiedAtMs, metadata, headers } = current;
+  const { version, sizeBytes, writtenAtMs, modifiedAtMs, metadata, headers } = current;
   const may = (action: Need["action"]): Promise<boolean> => request.rights.allows(onObject(action, path));
   const maySet = (action: Need["action"], name: string, value: string): Promise<boolean> =>
     request.rights.allows({ ...onObject(action, path), headers: new Map([[name, value]]) });
@@ -162,6 +162,7 @@ export async function details(request: ConsoleRequest, path: string): Promise<Fi
   return {
     version,
     sizeBytes,
+    writtenAtMs,
     modifiedAtMs,
     contentType: contentTypeOf(path, current),
     etag: etagOf(current),

@@ -59,6 +59,9 @@ export const ALL_RIGHTS: FolderRights = { mayWrite: true, mayDelete: true, maySe
 export interface FileDetails {
   readonly version: number;
   readonly sizeBytes: number;
+  /** When this version was stored, which S3 calls LastModified. */
+  readonly writtenAtMs: number;
+  /** The file's own time, as a mount shows it. A move or a restore keeps it. */
   readonly modifiedAtMs: number;
   readonly contentType: string;
   readonly etag: string;
