@@ -174,18 +174,13 @@ function addVersion({ base, mutate, terms, lookups: { periods = [] } }: Context,
   const received = receivedAtMs || next.receivedAtMs ? { ...next, receivedAtMs } : next;
   const version = withSaveState(received, { replaced: isReplaced ? (base.current.replaced ?? 0) + 1 : 0, isUnclosed });
   const droppedId = mutate.remove?.noTrash && isLive(base) ? fileIdOf(base.current) : undefined;
+  const { archived = [], storedBytes = 0, savedBytes } = base.older ?? {};
   const head: Head = {
     current: version,
     history: isReplaced || isArchivedAgain(base, mutate) ? base.history : historyAfter(base, version, terms, periods, droppedId),
     window: base.window,
     forgotten: base.forgotten,
-    older: olderWith(
-      version.version,
-      version.version,
-      base.older?.archived ?? [],
-      base.older?.storedBytes ?? 0,
-      base.older?.savedBytes,
-    ),
+    older: olderWith(version.version, version.version, archived, storedBytes, savedBytes),
     leases: leasesAfterVersion(base, mutate),
     leftOut: mutate.leftOut?.next,
   };

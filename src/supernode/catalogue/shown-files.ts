@@ -7,7 +7,7 @@
 
 import type { Path } from "../../core/base/ids.ts";
 import { isAtOrBelow, isMarker, markerOf, unmarked } from "../../core/base/register-name.ts";
-import { addSavings, type Savings, savingsOf } from "../../core/base/savings.ts";
+import { addSavings, savingsOf } from "../../core/base/savings.ts";
 import { compareUtf8 } from "../../core/base/utf8-order.ts";
 import { formatBallot } from "../../core/register/ballot.ts";
 import type {
@@ -78,8 +78,8 @@ export class ShownFiles implements Source {
   }
 
   usage(prefix: Path): CatalogueUsage {
-    const { savedBytes, allSavedBytes, ...usage } = { ...this.#store.usage(prefix) };
-    let savings: Savings = savingsOf(savedBytes ?? 0, allSavedBytes ?? 0);
+    const { savedBytes, allSavedBytes, ...usage } = this.#store.usage(prefix);
+    let savings = savingsOf(savedBytes ?? 0, allSavedBytes ?? 0);
     const count = (file: CatalogueFile | undefined, sign: 1 | -1): void => {
       if (file === undefined || file.tombstone || file.version === 0) return;
       usage.files += sign;

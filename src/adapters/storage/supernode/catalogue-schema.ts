@@ -194,29 +194,8 @@ function listedIn(row: FileRow): ListedRow {
 
 /** The column `kind` with the row's checksums. A row with text that UTF-8 cannot store exactly gets none. */
 export function summedKind(row: FileRow, soleOperation: string | null): number {
-  const [
-    ,
-    ,
-    directory,
-    configuration,
-    counter,
-    node,
-    partition,
-    ,
-    ,
-    stored,
-    ,
-    ,
-    ,
-    ,
-    kind,
-    old,
-    ,
-    sequence,
-    steps,
-    saved,
-    allSaved,
-  ] = row;
+  const [, , directory, configuration, counter, node, partition, , , stored, , , , , kind, old, , sequence, steps] = row;
+  const [saved, allSaved] = [row[19], row[20]];
   if (row.some((value) => typeof value === "string" && !value.isWellFormed())) return kind;
   const rest = [directory, configuration, counter, node, partition, stored, old, sequence, steps, soleOperation];
   // Rows without savings keep the checksums that they had in format 8.
