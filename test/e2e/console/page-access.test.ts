@@ -164,11 +164,11 @@ test.if(LONG && BROWSER !== undefined)("deleting a public, shared folder ends it
   await fill();
   const statusesOf = async (folder: string) => [
     (await fetch(`${served.s3.gateway.endpoint}/docs/${folder}/a.txt`)).status,
-    (await anna.call("GET files", { path: `/docs/${folder}` })).status,
+    (await anna.call("GET files", { path: `/docs/${folder}` })).code,
   ];
   expect(await Promise.all(folders.map(statusesOf))).toEqual([
-    [403, 403],
-    [200, 200],
-    [403, 200],
+    [403, "ACCESS_DENIED"],
+    [200, "OK"],
+    [403, "OK"],
   ]);
 });

@@ -53,7 +53,7 @@ test("a manager is told of the access to a folder and its subfolders, and of not
       "The group staff may read and write docs/gone/sub.",
       "The key key of anna may read docs/gone.",
     ],
-    staying: ["What the policy of-robot allows."],
+    staying: ["What the policy of-robot allows here."],
   });
   expect(await lasting(root, "/docs/plain/")).toEqual({ published: [], shares: [], staying: [] });
   expect((await lasting(root, "/docs/")).shares).not.toContain("The user anna may read docs.");
@@ -85,12 +85,14 @@ test("a grant says that its folder does not exist, and that a disabled group is 
     { obstacle, absence: expect.stringMatching(/^There is no such folder.* Did you mean docs\/goner\?$/) },
     { obstacle, absence: expect.stringMatching(/^There is no such folder.*later\.$/) },
   ]);
+  const decision = (await root.call("GET can", { accessKey: "bert", action: "GetObject", resource: "docs/later/a" })).json;
+  expect(decision).toEqual({ isAllowed: false, reason: expect.stringContaining("staff, which is disabled") });
   expect((await grantsOf("anna")).filter(({ absence }) => absence !== undefined)).toEqual([]);
 });
 
 test("public folders do not count as the rights of a key for which a configuration is made", async () => {
   const access = (await root.call("GET key-access", { accessKey: "scanner" })).json;
-  expect(access.reach).toMatchObject({ read: "none", list: "none" });
+  expect(access).toMatchObject({ folder: "/docs/", reach: { read: "none", list: "none" } });
   const connection = { endpoint: "http://s3.example", region: "r", accessKey: "scanner", secretKey: "s" };
   const { text } = clientConfigs(connection, access).find(({ client }) => client === "rclone");
   expect([text.includes("NO_HEAD=true"), text.includes("rclone ls")]).toEqual([true, false]);

@@ -56,8 +56,15 @@ async function* candidates({ buckets, runtime }: ConsoleRequest, owners: Owners,
     return audited === undefined ? own.flatMap(({ statements }) => statements) : new Probe(audited, caller).statements;
   };
   const policies = { statementsFor, user: caller.name };
+  const ownPolicies = { ...policies, statementsFor: async () => own.flatMap(({ statements }) => statements) };
   const existing = new Set((await buckets.list()).filter(isListedBucket).map(({ name }) => name));
   const named = [...(await bucketsInPolicies(policies)), ...(caller.kind === "user" ? [] : (caller.rights?.prefixes ?? []))];
   for (const bucket of new Set([...named.map((name) => name.replace("/", "")), ...existing]))
-    if (existing.has(bucket)) yield* new Set([...(await foldersInPolicies(policies, bucket)), `/${bucket}/`]);
+    if (existing.has(bucket))
+      yield* new Set([
+        ...(await foldersInPolicies(ownPolicies, bucket)),
+        `/${bucket}/`,
+        // The bucket's policy also names public folders. They must not be preferred to a place where the key may do as much.
+        ...(await foldersInPolicies(policies, bucket)),
+      ]);
 }

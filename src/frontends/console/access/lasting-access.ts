@@ -68,8 +68,8 @@ async function accessByBucketPolicy(
   const rest = published.reduce((text, path) => withGrant(text, path, undefined), policyInForce(place));
   const mayRead = await rights.allows(onBucket("GetBucketPolicy", bucket));
   const byPolicy = mayRead
-    ? `What the policy of the bucket ${bucket} allows by other statements.`
-    : "What the bucket allows here.";
+    ? `What other statements in the policy of ${bucket} allow here. You can edit them on the bucket's page.`
+    : "What the bucket's policy allows here.";
   const staying = allowsByName(rest, folders) ? [byPolicy] : [];
   if (published.length === 0 || (await Promise.all(toPublish(`/${bucket}`).map(rights.allows))).every(Boolean))
     return { published, staying };
@@ -95,7 +95,7 @@ async function accessOfUsers(
   const declared = new Set(sharesOf(after).filter(isDeleted).map(describe));
   return {
     shares: shares.map(describe).filter((share) => !declared.has(share)),
-    staying: others.map((name) => `What ${name} allows.`),
+    staying: others.map((name) => `What ${name} allows here.`),
   };
 }
 

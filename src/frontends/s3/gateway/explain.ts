@@ -70,7 +70,9 @@ export async function explainAccess(
   const shortened = need.key === asked.key ? "" : ` The bucket drops leading slashes, so the key is ${JSON.stringify(need.key)}.`;
   const ofPerson = verb === "does not allow" && caller.person ? remarkOnPredecessor(users, caller.person) : "";
   const reason = `${title} ${verb} s3:${need.action}.${remark}${ofPerson}${shortened}`;
-  return { isAllowed: grantor !== undefined, reason, ...(statement && { statement: statement.source }) };
+  // Nobody has written the statement with which a disabled group or a missing policy locks a user out.
+  const isLockout = [...caller.policies.granting, ...caller.policies.limiting].some((one) => one.title === title && one.lockout);
+  return { isAllowed: grantor !== undefined, reason, ...(statement && !isLockout && { statement: statement.source }) };
 }
 
 /** Returns a sentence instead if gateways refuse all requests of the caller. */

@@ -228,7 +228,7 @@ export function CorsSetting({ name, mayChange }: BucketProps) {
     return {
       title: "Allow only what this rule names?",
       action: "Save and apply",
-      children: <p>{formatDefault(origins)} The first rule ends that, so other web sites and methods are refused.</p>,
+      children: <p>{formatDefault(origins)} With this rule, all other web sites and methods are refused.</p>,
       undo: "You can add more rules, or delete this one.",
     };
   };

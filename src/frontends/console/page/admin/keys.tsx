@@ -8,7 +8,7 @@ import { Loaded } from "../common/loaded.tsx";
 import { useNotice } from "../common/notice.tsx";
 import { ask, post, Refusal, useAnswer } from "../common/server.ts";
 import { useSession } from "../common/session.ts";
-import { signInAgain } from "../common/sign-in-notice.ts";
+import { OWN_SECRET_CHANGED, signInAgain } from "../common/sign-in-notice.ts";
 import { Card, DialogButton } from "../common/summary.tsx";
 import { when } from "../common/times.ts";
 import { useSecretDialog } from "./secret-dialog.tsx";
@@ -54,7 +54,7 @@ function OwnSecret() {
   const change = async ({ repeated, ...fields }: Fields): Promise<void> => {
     if (repeated !== fields.secretKey) throw new Refusal("The two new secret keys differ.", "repeated");
     const changed = await post<UsersChanged>("own-secret", {}, fields);
-    signInAgain(withWarning("Your secret key is changed. Sign in with the new one.", changed));
+    signInAgain(withWarning(OWN_SECRET_CHANGED, changed));
   };
   return (
     <DialogButton

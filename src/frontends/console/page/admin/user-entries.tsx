@@ -11,6 +11,8 @@ import { State } from "../common/parts.tsx";
 import { indented, replacementOf } from "../common/policy-text.ts";
 import { routeOf } from "../common/routes.ts";
 import { ask, post, useAnswer } from "../common/server.ts";
+import { useSession } from "../common/session.ts";
+import { OWN_SECRET_CHANGED, signInAgain } from "../common/sign-in-notice.ts";
 import { Card, Cards, DialogButton, Setting, Some, SummaryHeader, useSay } from "../common/summary.tsx";
 import { Grants } from "../sharing/grants.tsx";
 import { AccessCheck } from "./access-check.tsx";
@@ -336,8 +338,11 @@ function LinkEditor({ of, kind, names, all, onChange }: LinksProps) {
 
 function Secret({ name, isMissing, onChange }: Omit<EntryProps, "all"> & { readonly isMissing: boolean }) {
   const [secret, show] = useSecretDialog();
+  const isOwn = useSession().user === name;
   const replace = async (fields: Fields): Promise<void> => {
-    show(await post<UserCredentials>("user-secret", { name }, fields));
+    const changed = await post<UserCredentials & UsersChanged>("user-secret", { name }, fields);
+    if (isOwn) return signInAgain(withWarning(OWN_SECRET_CHANGED, changed));
+    show(changed);
     onChange();
   };
   const question = (): Question => ({

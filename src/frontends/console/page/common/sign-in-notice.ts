@@ -1,5 +1,7 @@
 /** Carries a notice to the sign-in form, when an action has ended the user's own session. */
 
+export const OWN_SECRET_CHANGED = "Your secret key is changed. Sign in with the new one.";
+
 /** Reloads the page, which drops all that it holds. The entry in the browser's history outlasts that. */
 export function signInAgain(notice: string): void {
   history.replaceState({ notice }, "");
