@@ -89,11 +89,12 @@ async function* measureLoads(
   { mib, seconds, settleMs }: Readonly<Record<"mib" | "seconds" | "settleMs", number>>,
 ): AsyncGenerator<{ readonly row: string; readonly values: Record<string, number> }> {
   // The first requests of a server also load and compile its code.
-  for (const sizeBytes of SIZES) {
-    const keyOf = (index: number): string => `warm-up/${sizeBytes}/${index}.log`;
-    await cpuMsOfEach(server, seconds, (index) => server.client.put(keyOf(index), cutOut(kinds[0].pool, sizeBytes)));
-    await cpuMsOfEach(server, seconds, () => server.client.download(keyOf(0)));
-  }
+  for (const { pool } of kinds.slice(0, 1))
+    for (const sizeBytes of SIZES) {
+      const keyOf = (index: number): string => `warm-up/${sizeBytes}/${index}.log`;
+      await cpuMsOfEach(server, seconds, (index) => server.client.put(keyOf(index), cutOut(pool, sizeBytes)));
+      await cpuMsOfEach(server, seconds, () => server.client.download(keyOf(0)));
+    }
   await Bun.sleep(settleMs);
   for (const sizeBytes of SIZES)
     for (const { name, extension, pool } of kinds) {
