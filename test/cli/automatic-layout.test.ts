@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { applyAutomaticLayout, planAutomaticLayout } from "../../src/cli/administration/automatic-layout.ts";
 import { formatGain } from "../../src/core/cluster/capacity/protection-advice.ts";
 import { estimateLayout } from "../../src/core/cluster/capacity/room.ts";
+import { shareOnDisks } from "../../src/core/cluster/capacity/share-on-disks.ts";
 import { formatCode } from "../../src/core/cluster/capacity/storage.ts";
 import { requireCodeFits, schemeOf, withStorage } from "../../src/core/cluster/capacity/storage-plan.ts";
 import { firstAssignment } from "../../src/core/cluster/map/placement.ts";
@@ -128,6 +129,19 @@ test("small files that become shards count as shards, and those that become copi
   await expect(store("aaaaa", { ...thin, full: 0.85 }).plan(2)).rejects.toMatchObject({ code: "STORAGE_FULL" });
   const { usedBytes, neededBytes } = (await store("aaaaa", { ...thin, full: 0.2 }).plan(2)).fields;
   expect(neededBytes / usedBytes).toBeCloseTo(4 / 2 / (5 / 3));
+});
+
+test("what compression saves is not taken for small files", () => {
+  const { map } = store("aaaaaa").client;
+  const target = store("aaaaaa", { quorum: "majority,n=5", code: { k: 4, m: 2 } }).client.map;
+  const nodes = map.nodes.map((node) => ({ node, usedBytes: 1e9, freeBytes: DISK_BYTES }));
+  const storage = { copyBytes: 0, shardBytes: 1.5e9, codedBytes: 1e9 };
+  const figures = (sizes) => [
+    estimateLayout(map, target, { nodes, files: 1_000, ...sizes }, { chunkBytes: 1e9, diskBytes: 3e9 }).neededBytes,
+    shareOnDisks(target, { storage, files: 1_000, ...sizes }),
+  ];
+  expect(figures({ bytes: 5e9, savedBytes: 4e9 })).toEqual(figures({ bytes: 1e9 }));
+  expect(figures({ bytes: 5e9, savedBytes: 4e9 })[1]).toBe(1.5 / 5);
 });
 
 test("a layout that survives fewer disks needs --accept-risk", async () => {

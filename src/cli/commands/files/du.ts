@@ -6,7 +6,7 @@ import type { Path } from "../../../core/base/ids.ts";
 import { parseDirectoryPath, ROOT, typedName } from "../../../core/base/path.ts";
 import type { Column } from "../../../core/base/table.ts";
 import { formatFiles, formatSize } from "../../../core/base/units.ts";
-import { inlineBytesPerReplica } from "../../../core/cluster/capacity/thin-rows.ts";
+import { shareOnDisks } from "../../../core/cluster/capacity/share-on-disks.ts";
 import { RECLAIMABLE_COLUMNS } from "../../../core/views/files.ts";
 import { Buckets } from "../../../frontends/buckets/buckets.ts";
 import { type BucketOldData, oldDataByBucket } from "../../../frontends/buckets/old-data.ts";
@@ -65,7 +65,7 @@ export class DuCommand extends ClientCommand {
     const typed = this.prefixes.length === 0 ? ["/"] : this.prefixes;
     const wanted = typedItems(typed, (text) => ({ path: parseDirectoryPath(text) }), "trees");
     return await this.withClient(async (client) => {
-      const share = await shareOnDisks(client);
+      const share = client.map.storage ? shareOnDisks(client.map, await client.status({ eventual: true })) : 1;
       return await forEachItem(output, await expandPatterns(client, output, wanted), ({ path }) =>
         this.#count(client, output, path, share),
       );
@@ -129,20 +129,4 @@ function formatBuckets(buckets: readonly BucketOldData[] = []): string {
   if (buckets.length === 0) return "";
   const more = buckets.length > BUCKETS_SHOWN ? `\n… and ${buckets.length - BUCKETS_SHOWN} more, which --json lists` : "";
   return `\n\n${table(buckets.slice(0, BUCKETS_SHOWN), BUCKET_COLUMNS)}${more}`;
-}
-
-/** What the cluster's files take on disks, as a share of what they would take as copies. */
-async function shareOnDisks(client: Client): Promise<number> {
-  const { map } = client;
-  const { storage, files = 0, bytes = 0 } = map.storage ? await client.status({ eventual: true }) : {};
-  if (!storage) return 1;
-  const { copyBytes, shardBytes, codedBytes } = storage;
-  const chunksAsCopiesBytes = copyBytes + map.policy.n * codedBytes;
-  // Nobody counts the small files separately, so they are taken to be the rest, and to have the average size.
-  const averageBytes = Math.max(1, Math.round(bytes / Math.max(1, files)));
-  const rowShare = inlineBytesPerReplica(map, averageBytes) / averageBytes;
-  const smallAsCopiesBytes = rowShare === 1 ? 0 : Math.max(0, map.policy.n * bytes - chunksAsCopiesBytes);
-  const asCopiesBytes = chunksAsCopiesBytes + smallAsCopiesBytes;
-  if (asCopiesBytes === 0 || shardBytes + smallAsCopiesBytes === 0) return 1;
-  return (copyBytes + shardBytes + rowShare * smallAsCopiesBytes) / asCopiesBytes;
 }
