@@ -22,6 +22,8 @@ test("a restart applies --compress only if the flag has changed, so it does not 
   expect([isOn(), startWith(true), startWith(false)]).toEqual([false, false, false]);
   expect(await command(true)).toEqual({ wasOn: false });
   expect([startWith(false), startWith(true), startWith(false)]).toEqual([true, true, false]);
+  const warnings = cluster.runtime.lines.flatMap((line) => /compression stays \w+/.exec(line)?.[0] ?? []);
+  expect(warnings).toEqual(["compression stays off", "compression stays on"]);
 });
 
 test("a supervisor passes both values of the flag on to its SuperNodes", () => {
