@@ -94,6 +94,11 @@ export async function unfinishedUploadBytes(client: Client, directory: Path): Pr
   return absent.length + failures > 0 ? null : Math.round(unfinishedBytes / client.map.policy.n);
 }
 
+/** What one copy of a kind of old data takes, after compression. */
+export function spaceOfKind(client: Client, { reclaimable }: UsageReply, kind: "trash" | "old-versions"): number {
+  return Math.round((reclaimable?.find(({ why }) => why === kind)?.sizeBytes ?? 0) / client.map.policy.n);
+}
+
 /** The size of the content, however it is stored. */
 function bytesOf(client: Client, { reclaimable }: UsageReply, kind: string): number {
   const { sizeBytes = 0, savedBytes = 0 } = reclaimable?.find(({ why }) => why === kind) ?? {};

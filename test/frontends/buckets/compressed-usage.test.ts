@@ -7,6 +7,7 @@ import { headCodec } from "../../../src/core/wire/codec.ts";
 import { storedSizeOf } from "../../../src/core/wire/extents.ts";
 import { summarizeHead } from "../../../src/core/wire/head-summary.ts";
 import { usageOf, versionedUsage } from "../../../src/frontends/buckets/usage.ts";
+import { storeSpace } from "../../../src/frontends/console/buckets/space.ts";
 import { useLightClusters } from "../../support/light-clusters.ts";
 import { ServedS3 } from "../s3/served.ts";
 
@@ -41,6 +42,10 @@ test("usage and the status tell the content from the space that it takes", async
     ["trash", deleted],
     ["moved", moved],
   ]);
+  expect(await storeSpace({ client } as never)).toMatchObject({
+    sizes: { trashBytes: 3 * MIB },
+    reclaimable: { trashBytes: deleted, oldVersionBytes: old },
+  });
   await client.setCompression({ compress: false });
   const status = await client.status();
   expect(status.savedBytes).toBe(6 * MIB - current - moved);

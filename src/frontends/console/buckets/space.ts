@@ -6,7 +6,7 @@ import { inlineLimitOf } from "../../../core/cluster/capacity/inline-limit.ts";
 import { isKeeping } from "../../../core/cluster/retention/mirror-keep.ts";
 import type { NodeStatus } from "../../../core/wire/generated/messages.ts";
 import { bucketOf } from "../../buckets/bucket-name.ts";
-import { unfinishedUploadBytes, usageOf } from "../../buckets/usage.ts";
+import { spaceOfKind, unfinishedUploadBytes, usageOf } from "../../buckets/usage.ts";
 import type { FreedSpace, Space, StoreSpace, UploadSpace } from "../models/admin-model.ts";
 import type { ConsoleRequest, Rights } from "../requests/call.ts";
 import { settingsOf } from "../requests/deletion-rules.ts";
@@ -74,7 +74,11 @@ export async function storeSpace({ client }: ConsoleRequest): Promise<StoreSpace
     if (trashBytes > 0) deletedBuckets.push({ name: path.slice(1), sizeBytes: trashBytes });
     if (++counted === DELETED_BUCKETS_MAX) break;
   }
-  return { sizes: whole.sizes, deletedBuckets };
+  const reclaimable = {
+    trashBytes: spaceOfKind(client, whole.reply, "trash"),
+    oldVersionBytes: spaceOfKind(client, whole.reply, "old-versions"),
+  };
+  return { sizes: whole.sizes, reclaimable, deletedBuckets };
 }
 
 /**

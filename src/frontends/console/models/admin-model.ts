@@ -47,6 +47,8 @@ export interface UploadSpace {
 export interface StoreSpace {
   /** Everything, also outside buckets. Null if the cluster cannot count it now, or the token covers only a part of it. */
   readonly sizes: (KeptSizes & { readonly currentBytes: number }) | null;
+  /** What one copy of the old data takes after compression, whereas `sizes` describes its content. Absent if `sizes` is null. */
+  readonly reclaimable?: Pick<KeptSizes, "trashBytes" | "oldVersionBytes">;
   /** The deleted buckets that still have a trash, which `sizes` includes. */
   readonly deletedBuckets: readonly { readonly name: string; readonly sizeBytes: number }[];
 }

@@ -134,8 +134,8 @@ function Reclaimable({ status }: Props) {
   const space = useCount<StoreSpace>(status, "store-space");
   // This count reads every disk, so it leaves a resting store alone.
   const uploads = useCount<UploadSpace>(status, "upload-space", { path: "/" }, Number.POSITIVE_INFINITY);
-  const list = ({ sizes }: StoreSpace) => {
-    if (sizes === null) return <Remark>The store cannot be counted at the moment, or not with your token.</Remark>;
+  const list = ({ reclaimable: sizes }: StoreSpace) => {
+    if (sizes === undefined) return <Remark>The store cannot be counted at the moment, or not with your token.</Remark>;
     const uploadBytes = uploads.answer?.sizeBytes ?? 0;
     const sumBytes = sizes.trashBytes + sizes.oldVersionBytes + uploadBytes;
     const row = (label: string, sizeBytes: number, words: string = formatSize(sizeBytes)) => (
