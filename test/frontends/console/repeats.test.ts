@@ -19,7 +19,7 @@ afterAll(() => served?.[Symbol.asyncDispose]());
 
 test("a change with a known ID is made once, and only its own caller gets the answer again", async () => {
   const create = (visitor: Visitor, digit: string) =>
-    visitor.call("POST create-key", { name: "app", role: "reader" }, {}, withId(digit));
+    visitor.call("POST create-key", { name: "app", role: "writer" }, {}, withId(digit));
   const [first, second] = await Promise.all([create(root, "1"), create(root, "1")]);
   expect([first.code, second.json, (await create(root, "1")).json]).toEqual(["OK", first.json, first.json]);
   expect((await create(root, "2")).code).not.toBe("OK");

@@ -14,6 +14,7 @@ import { compareUtf8 } from "../../../core/base/utf8-order.ts";
 import { nodeLabelIn } from "../../../core/cluster/membership/places.ts";
 import { LOCK, retainedUntilMs } from "../../../core/cluster/retention/locks.ts";
 import type { ListEntry, NameEntry } from "../../../core/wire/generated/messages.ts";
+import { moveOf } from "../../../core/wire/rename-record.ts";
 import { requireComplete } from "../../buckets/buckets.ts";
 import { keptVersions } from "../../buckets/versions.ts";
 import { contentTypeOf, etagOf, TAGGING, tagsOf } from "../../s3-protocol/attributes.ts";
@@ -184,8 +185,8 @@ export async function versions(client: Client, path: string, below?: number): Pr
   return (await client.versions(path, { limit: VERSIONS_MAX, below })).map(shownVersion);
 }
 
-function shownVersion({ version, tombstone, sizeBytes, writtenAtMs, by, checksum }: StoredVersion): FileVersion {
-  return { version, isDeletion: tombstone, sizeBytes, writtenAtMs, by, checksum };
+function shownVersion({ version, tombstone, headers, sizeBytes, writtenAtMs, by, checksum }: StoredVersion): FileVersion {
+  return { version, isDeletion: tombstone, movedTo: moveOf({ tombstone, headers })?.to, sizeBytes, writtenAtMs, by, checksum };
 }
 
 /** Like `versions`, but a user sees no authors or checksums, and hidden versions only with the right to them. */
@@ -198,7 +199,8 @@ export async function visibleVersions(request: ConsoleRequest, path: string, bel
   const found: FileVersion[] = [];
   for await (const { version } of all) {
     if (found.length === VERSIONS_MAX || (await isOfEarlierBucket(request, settings, path, version))) break;
-    found.push({ ...shownVersion(version), by: "", checksum: "" });
+    const shown = shownVersion(version);
+    found.push({ ...shown, movedTo: shown.movedTo && "", by: "", checksum: "" });
   }
   if (found.length === 0 && below === undefined) throw new QdfsError("NOT_FOUND", `${path} does not exist`, { path });
   return found;

@@ -274,6 +274,8 @@ export interface RemovalResult {
 export interface FileVersion {
   readonly version: number;
   readonly isDeletion: boolean;
+  /** Set if the deletion is the end of a move: the new path, or "" for a user, who may have no right to know it. */
+  readonly movedTo?: string | undefined;
   readonly sizeBytes: number;
   readonly writtenAtMs: number;
   readonly by: string;

@@ -59,7 +59,7 @@ export function OneFile({ path, need, mayWrite, isReadOnly }: OneFileProps) {
     if (kept !== undefined && newest !== file?.version) versions.again();
   }, [details.atMs, details.failure]);
   const isDeleted = kept?.[0]?.isDeletion === true;
-  const isInTrash = isDeleted && kept.some(({ isDeletion }) => !isDeletion);
+  const isInTrash = isDeleted && kept[0]?.movedTo === undefined && kept.some(({ isDeletion }) => !isDeletion);
   const restore = (): void => startJob({ call: "restore-files", items: [{ path }], doing: "Restoring", done: () => "restored" });
   return (
     <aside class="detail" aria-label={name} onKeyDown={({ key }) => key === "Escape" && location.assign(folder)}>
@@ -73,7 +73,7 @@ export function OneFile({ path, need, mayWrite, isReadOnly }: OneFileProps) {
       </header>
       {isDeleted && file === undefined ? (
         <div class="row apart">
-          <p>This file is deleted.</p>
+          <Gone movedTo={kept[0]?.movedTo} />
           {isInTrash && mayWrite && !isReadOnly && (
             <button type="button" onClick={restore}>
               Restore
@@ -120,8 +120,18 @@ export function OneFile({ path, need, mayWrite, isReadOnly }: OneFileProps) {
   );
 }
 
+function Gone({ movedTo }: Pick<FileVersion, "movedTo">) {
+  if (movedTo === undefined) return <p>This file is deleted.</p>;
+  if (movedTo === "") return <p>This file was moved or renamed.</p>;
+  return (
+    <p>
+      This file was moved to <a href={routeOf("file", movedTo)}>{movedTo}</a>.
+    </p>
+  );
+}
+
 function Actions({ path, file }: { readonly path: string; readonly file: FileDetails }) {
-  const { version, sizeBytes, modifiedAtMs, mayWrite, mayDelete } = file;
+  const { version, sizeBytes, writtenAtMs, mayWrite, mayDelete } = file;
   const [isSharing, setSharing] = useState(false);
   const [open, setOpen] = useState<keyof typeof DIALOGS>();
   const button = (action: keyof typeof DIALOGS) => (
@@ -136,7 +146,7 @@ function Actions({ path, file }: { readonly path: string; readonly file: FileDet
   );
   const follow = (moved: string): void =>
     void (location.hash === routeOf("file", path) && location.replace(routeOf("file", moved)));
-  const entry = { path, isDirectory: false, sizeBytes, version, changedAtMs: modifiedAtMs, by: "" };
+  const entry = { path, isDirectory: false, sizeBytes, version, changedAtMs: writtenAtMs, by: "" };
   const Open = open && DIALOGS[open];
   return (
     <>
@@ -171,10 +181,11 @@ function Actions({ path, file }: { readonly path: string; readonly file: FileDet
 }
 
 function Properties({ path, file }: { readonly path: string; readonly file: FileDetails }) {
-  const { sizeBytes, modifiedAtMs, contentType, etag, metadata, tags, retention, hasLegalHold } = file;
+  const { sizeBytes, writtenAtMs, modifiedAtMs, contentType, etag, metadata, tags, retention, hasLegalHold } = file;
   const rows: readonly (readonly [label: string, value: ComponentChildren, edit?: ComponentChildren])[] = [
     ["Size", sizeBytes < 1_024 ? formatSize(sizeBytes) : `${formatSize(sizeBytes)} (${formatCount(sizeBytes)} bytes)`],
-    ["Modified", when(modifiedAtMs)],
+    ["Modified", when(writtenAtMs)],
+    ...(when(modifiedAtMs) === when(writtenAtMs) ? [] : [["Content from", when(modifiedAtMs)] as const]),
     ["Content type", contentType],
     ["ETag", etag],
     ["Metadata", pairsOf(Object.entries(metadata))],
@@ -229,9 +240,8 @@ function Versions({ path, newest, file, mayRestore }: VersionsProps) {
     );
   const restore = async (version: number): Promise<void> => {
     const current = newest[0]?.isDeletion === false ? newest[0].version : 0;
-    await post("restore", { path, version, current });
+    await post("restore", { path, version, current }).finally(() => filesChanged.now());
     announceSuccess(`Version ${version} of ${nameOf(path)} is restored as a new version.`);
-    filesChanged.now();
   };
   const undo = newest[0]?.isDeletion
     ? "You can delete the file again."
@@ -240,10 +250,10 @@ function Versions({ path, newest, file, mayRestore }: VersionsProps) {
     <section>
       <h3>{hasMore ? `The newest ${formatCount(all.length)} versions` : formatMany(all.length, "version")}</h3>
       <ol class="list">
-        {all.map(({ version, isDeletion, sizeBytes, writtenAtMs, by }, index) => (
+        {all.map(({ version, isDeletion, movedTo, sizeBytes, writtenAtMs, by }, index) => (
           <li key={version}>
             <span>
-              {isDeletion ? "Deleted" : `Version ${version}`}
+              {movedTo !== undefined ? "Moved or renamed" : isDeletion ? "Deleted" : `Version ${version}`}
               <small>{[when(writtenAtMs), isDeletion ? "" : formatSize(sizeBytes), by].filter(Boolean).join(", ")}</small>
             </span>
             {index === 0 && <small>current</small>}
