@@ -11,6 +11,9 @@ export const ACCESS_GUARD_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/frontends/s3/gateway/acl.ts", "test/frontends/s3/authorization/ending-access.test.ts", [
     ["a writer is told that a public object is private", " && !hasPublicAcl", "", "a writer may set private"],
   ]),
+  ...disabledGuards("src/frontends/console/requests/repeats.ts", "test/frontends/console/repeats.test.ts", [
+    ["a user gets the answer to another caller's change", "id, gateway?.accessKey, call", "id, call", "a change with a known ID"],
+  ]),
   ...disabledGuards("src/frontends/iam/grants/ending.ts", "test/frontends/s3/authorization/ending-access.test.ts", [
     ["the creation of a bucket ends the grants that await it", " && isDue(policy)", "", "a grant that a deleted bucket"],
   ]),
