@@ -44,6 +44,13 @@ test("a deleted file is listed and restored although a later file of its name wa
   expect(await Promise.all([path, "/docs/restored/b", `${path} renamed`].map(textOf))).toEqual(["deleted", "deleted", "later"]);
 });
 
+test("the row of an old name restores the moved file, and not the deleted one", async () => {
+  const path = "/docs/old-name/a";
+  await cover(path);
+  await root.call("POST restore-files", {}, await trashOf("/docs/old-name", root, { withMoved: "" }));
+  expect(await textOf(path)).toBe("later");
+});
+
 test("a file that was edited or restored before its move is not in the trash, and uses up no place on a page", async () => {
   const { client } = served.s3;
   const [edited, restored] = ["/docs/harmless/a", "/docs/harmless/b"];
@@ -73,6 +80,9 @@ test("files that came from buckets with a history or versioning leave the trash,
     await client.move(`/${bucket}/a`, `/docs/came/${bucket}`).then(() => client.remove(`/docs/came/${bucket}`));
   }
   const { json } = await root.call("POST purge-files", {}, await trashOf("/docs/came"));
-  expect(json.map(({ failure }) => failure)).toEqual([undefined, undefined]);
+  expect(json).toEqual([
+    { path: "/docs/came/kept", keptBy: "the history of kept" },
+    { path: "/docs/came/versioned", keptBy: "the versioning of versioned" },
+  ]);
   expect([await trashOf("/docs/came"), await contentsOf("/kept/a"), await contentsOf("/versioned/a")]).toEqual([[], [1], [1]]);
 });

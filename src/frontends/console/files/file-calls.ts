@@ -86,8 +86,11 @@ export const FILE_CALLS: readonly (readonly [string, Call])[] = [
     perKeyCall((request) => eachItem(request, (item) => unlessDone(isRemoved, request, item, removeItem(request, item)))),
   ],
   ["POST move-files", batchCall((request, item) => move(request, item.path, required(item.to, "to")), isMoved)],
-  ["POST restore-files", batchCall((request, item) => restore(request, item.path, 0), isRestored)],
-  ["POST purge-files", batchCall((request, item) => purge(request, item.path, required(item.version, "version")))],
+  ["POST restore-files", batchCall((request, item) => restore(request, item.path, item.isMoved ? "moved" : 0), isRestored)],
+  [
+    "POST purge-files",
+    perKeyCall((request) => eachItem(request, (item) => purge(request, item.path, required(item.version, "version")))),
+  ],
   [
     "GET past",
     perKeyCall((request) => pastFolder(request, path(request.query), count(request.query, "at"), page(request.query))),

@@ -9,7 +9,7 @@ import { checkedName, isMarker, markerOf, unmarked } from "../../../core/base/re
 import { countsOldVersions } from "../../../core/cluster/retention/mirror-keep.ts";
 import { bucketOf, isBucketName } from "../../buckets/bucket-name.ts";
 import { ObjectWrite, WRITE_RULES } from "../../buckets/object-writes.ts";
-import { deletedContent, keptVersions, storedId } from "../../buckets/versions.ts";
+import { deletedContent, keptVersions, lastContent, storedId } from "../../buckets/versions.ts";
 import { requireRestorable } from "../../past/restorable.ts";
 import { PUBLIC_ACL, TAGGING } from "../../s3-protocol/attributes.ts";
 import { isPublicObject } from "../../s3-protocol/canned-acl.ts";
@@ -102,11 +102,20 @@ export async function move(unchecked: UncheckedRequest, from: string, to: string
   }
 }
 
-/** Makes an old version current again. Version 0 is the last one of a deleted file. @throws QdfsError ACCESS_DENIED, NOT_FOUND */
-export async function restore(unchecked: UncheckedRequest, path: string, version: number, seen?: number): Promise<RestoreResult> {
+/**
+ * Makes an old version current again. Version 0 is the last one of a deleted file. "moved" is that of the file which was moved
+ * away, even if the name also keeps a deleted one. @throws QdfsError ACCESS_DENIED, NOT_FOUND
+ */
+export async function restore(
+  unchecked: UncheckedRequest,
+  path: string,
+  wanted: number | "moved",
+  seen?: number,
+): Promise<RestoreResult> {
+  const [version, lastOf] = wanted === "moved" ? [0, lastContent] : [wanted, deletedContent];
   const writer = await unchecked.permit(onObject("PutObject", path));
   const [current] = version === 0 || seen !== undefined ? await keptVersions(writer, path, { limit: 1 }) : [];
-  const source = version === 0 ? await deletedContent(writer, path) : await writer.client.head(path, { version });
+  const source = version === 0 ? await lastOf(writer, path) : await writer.client.head(path, { version });
   const request = await unchecked.permit(onObject("GetObjectVersion", path, source?.version ?? Math.max(1, version)));
   if (source === undefined) throw new QdfsError("NOT_FOUND", `this version of ${path} is not kept`, { path });
   requireSeen(path, current, seen);

@@ -14,7 +14,7 @@ import { moveOf } from "../../../core/wire/rename-record.ts";
 import { bucketOf } from "../../buckets/bucket-name.ts";
 import { areSettingsHidden, protectWindow, WRITE_RULES } from "../../buckets/object-writes.ts";
 import { earlierDeleted, recentVersions, storedId, storedVersions } from "../../buckets/versions.ts";
-import type { TrashEntry, TrashPage } from "../models/file-model.ts";
+import type { Outcome, TrashEntry, TrashPage } from "../models/file-model.ts";
 import type { ConsoleRequest, UncheckedRequest } from "../requests/call.ts";
 import { settingsOf } from "../requests/deletion-rules.ts";
 import { isVisibleInTrash } from "../requests/hidden-versions.ts";
@@ -52,7 +52,7 @@ const oldNamesOfBatch = new WeakMap<UncheckedRequest, OldNames>();
  * says if another bucket keeps the file under an old name.
  * @throws QdfsError ACCESS_DENIED, VERSION_DIFFERS; NOT_ALLOWED: some versions stay
  */
-export async function purge(unchecked: UncheckedRequest, path: string, listed: number): Promise<{ readonly keptBy?: string }> {
+export async function purge(unchecked: UncheckedRequest, path: string, listed: number): Promise<Pick<Outcome, "keptBy">> {
   const request = await unchecked.permit(onObject("DeleteObjectVersion", path, listed + 1));
   const chosen = await chosenFile(request, path, listed);
   if (chosen === undefined) return {};

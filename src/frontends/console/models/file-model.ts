@@ -89,6 +89,8 @@ export interface BatchItem {
   readonly to?: string;
   /** For a deletion, a purge or a rollback, the version that the user was shown. Any other one is left alone. */
   readonly version?: number;
+  /** For a restore, that the file which was moved away is meant, even if the name also keeps a deleted one. */
+  readonly isMoved?: boolean;
 }
 
 /** An item of the answer to those calls, in the order of the request. */
@@ -102,6 +104,8 @@ export interface Outcome {
   readonly isOutdated?: boolean;
   /** For a deletion, as in RemovalResult. */
   readonly isInTrash?: boolean | null;
+  /** For a purge, what still keeps the file under a name that it had before a move, as in "the history of photos". */
+  readonly keptBy?: string;
 }
 
 /** The answer to `POST /api/zip`. */

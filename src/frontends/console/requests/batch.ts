@@ -16,7 +16,14 @@ const IN_FLIGHT = 16;
 /** Only ordinary files: internal names do not begin with "/". */
 const Path = v.pipe(v.string(), v.startsWith("/"));
 const Batch = v.pipe(
-  v.array(v.object({ path: Path, to: v.optional(Path), version: v.optional(v.pipe(v.number(), v.safeInteger())) })),
+  v.array(
+    v.object({
+      path: Path,
+      to: v.optional(Path),
+      version: v.optional(v.pipe(v.number(), v.safeInteger())),
+      isMoved: v.optional(v.boolean()),
+    }),
+  ),
   v.minLength(1),
   v.maxLength(BATCH_MAX),
 );

@@ -6,7 +6,7 @@ import { isMarker, markerOf, unmarked } from "../../../../core/base/register-nam
 import { hasControls } from "../../../../core/base/text.ts";
 import { likelyMistake, typedFolder } from "../../../../core/base/typed-path.ts";
 import { DAY_MS, formatCount, formatDuration, formatMany, formatSize } from "../../../../core/base/units.ts";
-import type { DeletionRule, Outcome } from "../../models/file-model.ts";
+import type { BatchItem, DeletionRule, Outcome } from "../../models/file-model.ts";
 import type { MoveAccess } from "../../models/grant-model.ts";
 import type { Entry, Folder } from "../../models/model.ts";
 import { isBucket, isInBucket, storedName } from "../../models/places.ts";
@@ -22,6 +22,7 @@ import { changesOfMove, MoveQuestion } from "../sharing/rename-access.tsx";
 import { useFolderRights } from "./folder-rights.ts";
 import { formatItems, startJob } from "./jobs.tsx";
 import { FIRST_PAGE, LISTED_MAX, wholeListing } from "./listing.tsx";
+import { MoveOrder } from "./move-order.ts";
 import { formatObstacle, ifListed, obstaclesTo } from "./taken-names.ts";
 
 export interface ActionProps {
@@ -232,18 +233,22 @@ async function planMove(props: MoveProps, signal: AbortSignal, newName: (entry: 
   const selected = new Set(targets.values());
   const [first = ""] = selected;
   const isRename = directoryOf(first) === directory;
+  const order = new MoveOrder(directory, directoryOf(first), targets.keys());
+  const stageOf = ({ path }: BatchItem): number => order.stageOf(path);
+  items.sort((a, b) => stageOf(a) - stageOf(b));
   const newNames = items.map(({ to }) => to);
   const top = isRename ? markerOf(directory) : first.slice(0, first.indexOf("/", 1) + 1);
   // When folders are merged, a file that exists in both stays behind, and the report names it.
   for (const [name, obstacle] of await obstaclesTo(newNames, top, signal))
-    if (obstacle.isOtherKind || selected.has(name)) throw new Refusal(formatObstacle(obstacle), "name");
+    if ((obstacle.isOtherKind || selected.has(name)) && !order.frees(obstacle.name))
+      throw new Refusal(formatObstacle(obstacle), "name");
   const done = ({ path }: Outcome, isOnly: boolean): string => {
     if (!isOnly) return `moved to ${selected.size === 1 ? unmarked(first) : directoryOf(first)}`;
     const to = items.find((item) => item.path === path)?.to ?? first;
     return directoryOf(to) === directoryOf(path) ? `renamed to ${nameOf(unmarked(to))}` : `moved to ${directoryOf(to)}`;
   };
   const start = (): void => {
-    startJob({ call: "move-files", items, doing: "Moving", done, onSuccess: () => onMoved?.(first) });
+    startJob({ call: "move-files", items, stageOf, doing: "Moving", done, onSuccess: () => onMoved?.(first) });
     onStart?.();
   };
   return { changes: await changesOfMove(targets, signal), start };

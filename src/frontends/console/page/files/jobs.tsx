@@ -14,6 +14,10 @@ export interface Task {
   readonly call: "remove-files" | "move-files" | "restore-files" | "purge-files" | "rollback-files" | "remove-unchanged-files";
   readonly query?: Query;
   readonly items: readonly BatchItem[];
+  /**
+   * If items depend on earlier ones, their stage, by which they are sorted. A stage begins only if all before it have succeeded.
+   */
+  readonly stageOf?: (item: BatchItem) => number;
   /** As in "Deleting". */
   readonly doing: string;
   /** What has become of a file, as in "in the trash". `isOnly`: the report is about no other file. */
@@ -65,7 +69,8 @@ export function startJob(task: Task, inDoubt: ReadonlySet<string> = new Set()): 
 async function run(job: Job): Promise<void> {
   const { task, outcomes } = job;
   while (job.state === "running" && outcomes.length < task.items.length) {
-    const batch = task.items.slice(outcomes.length, outcomes.length + BATCH_MAX);
+    const batch = nextBatch(job);
+    if (batch.length === 0) break;
     const change = new Change();
     try {
       const answered = await post<readonly Outcome[]>(task.call, task.query ?? {}, batch, change);
@@ -82,6 +87,15 @@ async function run(job: Job): Promise<void> {
   changed.now();
   filesChanged.now();
   if (unfinished(job).length === 0) task.onSuccess?.();
+}
+
+/** Empty if the next stage must not begin. */
+function nextBatch({ task: { items, stageOf }, outcomes }: Job): readonly BatchItem[] {
+  const next = items.slice(outcomes.length, outcomes.length + BATCH_MAX);
+  if (stageOf === undefined) return next;
+  const failed = items[outcomes.findIndex(({ failure }) => failure !== undefined)];
+  const stage = Math.min(...[failed ?? [], next].flat().map(stageOf));
+  return next.filter((item) => stageOf(item) === stage);
 }
 
 /** The refusal of a repetition does not show that the earlier attempt has failed. */

@@ -1,43 +1,37 @@
 /** The deleted files below a folder, which can be restored or deleted permanently. */
 
 import { useState } from "preact/hooks";
-import { markerOf, unmarked } from "../../../../core/base/register-name.ts";
-import { formatCount, formatSize } from "../../../../core/base/units.ts";
+import { isMarker, markerOf, unmarked } from "../../../../core/base/register-name.ts";
+import { formatCount, formatMany, formatSize } from "../../../../core/base/units.ts";
 import type { FolderRights, TrashEntry } from "../../models/file-model.ts";
-import { Confirmation, ConfirmButton } from "../common/dialog.tsx";
 import { Icon, iconOfFile } from "../common/icons.tsx";
 import { Loaded } from "../common/loaded.tsx";
 import { ExactName } from "../common/parts.tsx";
-import { routeOf } from "../common/routes.ts";
-import { useAnswer } from "../common/server.ts";
+import { directoryOf, routeOf } from "../common/routes.ts";
 import { useSession } from "../common/session.ts";
 import { when } from "../common/times.ts";
-import { formatTotal, Notice, useClosing } from "./file-dialogs.tsx";
+import { formatTotal } from "./file-dialogs.tsx";
 import { Above } from "./files.tsx";
 import { useFolderRights } from "./folder-rights.ts";
-import { announce, formatItems, startJob } from "./jobs.tsx";
-import { hasMore, LISTED_MAX, ListingLimits, searchable, useListing, wholeListing } from "./listing.tsx";
+import { formatItems } from "./jobs.tsx";
+import { hasMore, LISTED_MAX, type ListedEntries, ListingLimits, searchable, useListing } from "./listing.tsx";
+import { type Choice, TrashButton, TrashDialog, wholeTrash } from "./trash-actions.tsx";
 
 const SHOWN_STEP = 100;
-const ABOUT_SPACE = "Disk space is freed later, in the background. An administrator can free it at once on the bucket's page.";
-
-function restore(entries: readonly TrashEntry[]): void {
-  startJob({ call: "restore-files", items: entries.map(({ path }) => ({ path })), doing: "Restoring", done: () => "restored" });
-}
-
-function purge(entries: readonly TrashEntry[]): void {
-  const items = entries.map(({ path, version }) => ({ path, version }));
-  startJob({ call: "purge-files", items, doing: "Deleting", done: () => "permanently deleted" });
-}
 
 /** A file that is restored and deleted again is no longer selected. */
 function keyOf({ path, version }: TrashEntry): string {
   return `${version}${path}`;
 }
 
+function searchStatus(listed: ListedEntries<TrashEntry>, found: readonly TrashEntry[]): string {
+  if (hasMore(listed)) return "Searching …";
+  return `Found ${formatItems(found)}${listed.next === "" ? "" : ` among the first ${formatCount(LISTED_MAX)}`}.`;
+}
+
 export function Trash({ path }: { readonly path: string }) {
   const [shown, show] = useState(SHOWN_STEP);
-  const [open, setOpen] = useState<"restore" | "purge">();
+  const [choice, choose] = useState<Choice>();
   const [search, setSearch] = useState<string>();
   const [selection, select] = useState<ReadonlySet<string>>(new Set());
   const wanted = searchable(search?.trim() ?? "");
@@ -51,6 +45,8 @@ export function Trash({ path }: { readonly path: string }) {
     .filter((entry) => searchable(entry.path).includes(wanted))
     .sort((a, b) => b.changedAtMs - a.changedAtMs);
   const visible = entries.slice(0, shown);
+  const isCut = listed !== undefined && (entries.length > shown || hasMore(listed));
+  const offersAll = wanted === "" && !withMoved;
   const selected = visible.filter((entry) => selection.has(keyOf(entry)));
   const toggle = (entry: TrashEntry): void => {
     const changed = new Set(selection);
@@ -75,13 +71,18 @@ export function Trash({ path }: { readonly path: string }) {
                 value={search ?? ""}
                 onInput={(event) => setSearch(event.currentTarget.value)}
               />
-              {rights.mayWrite && wanted === "" && !withMoved && (
-                <button type="button" aria-haspopup="dialog" onClick={() => setOpen("restore")}>
+              {rights.mayWrite && offersAll && (
+                <button type="button" aria-haspopup="dialog" onClick={() => choose(wholeTrash("restore", path))}>
                   Restore all
                 </button>
               )}
-              {rights.mayPurge && wanted === "" && !withMoved && (
-                <button type="button" class="destructive" aria-haspopup="dialog" onClick={() => setOpen("purge")}>
+              {rights.mayPurge && offersAll && (
+                <button
+                  type="button"
+                  class="destructive"
+                  aria-haspopup="dialog"
+                  onClick={() => choose(wholeTrash("purge", path))}
+                >
                   Empty trash
                 </button>
               )}
@@ -100,7 +101,7 @@ export function Trash({ path }: { readonly path: string }) {
           </label>
         )}
       </header>
-      {open !== undefined && <WholeTrash path={path} action={open} onClose={() => setOpen(undefined)} />}
+      {choice !== undefined && <TrashDialog choice={choice} onClose={() => choose(undefined)} />}
       <Loaded from={listing}>
         {({ entries: all, incomplete }) =>
           all.length === 0 &&
@@ -108,25 +109,23 @@ export function Trash({ path }: { readonly path: string }) {
         }
       </Loaded>
       <ListingLimits listing={listing} />
-      {wanted !== "" && listed !== undefined && (
-        <p role="status">
-          {hasMore(listed)
-            ? "Searching …"
-            : `Found ${formatItems(entries)}${listed.next === "" ? "" : ` among the first ${formatCount(LISTED_MAX)}`}.`}
-        </p>
-      )}
+      {wanted !== "" && listed !== undefined && <p role="status">{searchStatus(listed, entries)}</p>}
       {visible.length > 0 && (
         <Selection
           selected={selected}
           isAll={selected.length === visible.length}
+          onChoose={choose}
           rights={rights}
           onSelectAll={(isOn) => select(new Set(isOn ? visible.map(keyOf) : []))}
         />
       )}
+      {isCut && <PartSelected selected={selected.length} shown={visible.length} offersAll={offersAll} />}
       <ul class="list deleted">
         {visible.map((entry) => (
           <Deleted
             entry={entry}
+            shownFolder={path}
+            onChoose={choose}
             rights={rights}
             isSelected={selection.has(keyOf(entry))}
             onToggle={() => toggle(entry)}
@@ -134,7 +133,7 @@ export function Trash({ path }: { readonly path: string }) {
           />
         ))}
       </ul>
-      {listed !== undefined && (entries.length > shown || hasMore(listed)) && (
+      {isCut && (
         <div>
           <button type="button" onClick={() => show(shown + SHOWN_STEP)}>
             Show more
@@ -145,14 +144,34 @@ export function Trash({ path }: { readonly path: string }) {
   );
 }
 
+/** Says that all rows are not all files. */
+function PartSelected({
+  selected,
+  shown,
+  offersAll,
+}: {
+  readonly selected: number;
+  readonly shown: number;
+  readonly offersAll: boolean;
+}) {
+  if (selected === 0 || selected < shown) return null;
+  return (
+    <p class="banner" role="status">
+      There are more deleted files than the {formatCount(shown)} that are shown and selected.
+      {offersAll && " The buttons beside the search field act on all of them."}
+    </p>
+  );
+}
+
 interface SelectionProps {
   readonly selected: readonly TrashEntry[];
   readonly isAll: boolean;
   readonly rights: FolderRights;
   readonly onSelectAll: (isOn: boolean) => void;
+  readonly onChoose: (choice: Choice) => void;
 }
 
-function Selection({ selected, isAll, rights, onSelectAll }: SelectionProps) {
+function Selection({ selected, isAll, rights, onSelectAll, onChoose }: SelectionProps) {
   return (
     <div class={`selection${selected.length > 0 ? " active" : ""}`}>
       <label class="check">
@@ -161,13 +180,11 @@ function Selection({ selected, isAll, rights, onSelectAll }: SelectionProps) {
       </label>
       {selected.length > 0 && (
         <div class="row">
-          <span class="soft wide">{formatTotal(selected)}</span>
-          {rights.mayWrite && (
-            <button type="button" onClick={() => restore(selected)}>
-              Restore selected
-            </button>
-          )}
-          {rights.mayPurge && <PurgeButton label="Delete selected" entries={selected} />}
+          <span class="soft wide">
+            {selected.some(({ path }) => isMarker(path)) ? formatMany(selected.length, "item") : formatTotal(selected)}
+          </span>
+          {rights.mayWrite && <TrashButton action="restore" entries={selected} isSelection onChoose={onChoose} />}
+          {rights.mayPurge && <TrashButton action="purge" entries={selected} isSelection onChoose={onChoose} />}
         </div>
       )}
     </div>
@@ -179,11 +196,15 @@ interface DeletedProps {
   readonly rights: FolderRights;
   readonly isSelected: boolean;
   readonly onToggle: () => void;
+  /** The folder whose trash the page shows. */
+  readonly shownFolder: string;
+  readonly onChoose: (choice: Choice) => void;
 }
 
-function Deleted({ entry, rights, isSelected, onToggle }: DeletedProps) {
+function Deleted({ entry, rights, isSelected, onToggle, shownFolder, onChoose }: DeletedProps) {
   const { path, sizeBytes, changedAtMs, expiresAtMs, by, isMoved } = entry;
   const isFile = unmarked(path) === path;
+  const folder = isFile ? directoryOf(path) : unmarked(path);
   const name = <ExactName name={path} />;
   const expiry =
     expiresAtMs === null
@@ -198,110 +219,21 @@ function Deleted({ entry, rights, isSelected, onToggle }: DeletedProps) {
       <span>
         {isFile ? <a href={routeOf("file", path)}>{name}</a> : name}
         <small>
-          {formatSize(sizeBytes)}, {isMoved ? "moved or renamed" : "deleted"} {when(changedAtMs)}
+          {isFile ? formatSize(sizeBytes) : "Folder"}, {isMoved ? "moved or renamed" : "deleted"} {when(changedAtMs)}
           {by && ` by ${by}`}. {expiry}
           {entry.mayExpireEarlier && ", unless a lifecycle rule deletes it earlier"}.
-          {entry.isInHistory && " The bucket's history keeps it."}
+          {entry.isInHistory && " The bucket's history keeps it."}{" "}
+          {markerOf(folder) !== markerOf(shownFolder) && (
+            <a href={routeOf("trash", folder)} aria-label={`Show only this folder: ${folder}`}>
+              Show only this folder
+            </a>
+          )}
         </small>
       </span>
       <div class="row">
-        {rights.mayWrite && (
-          <button type="button" aria-label={`Restore ${path}`} onClick={() => restore([entry])}>
-            Restore
-          </button>
-        )}
-        {rights.mayPurge && <PurgeButton label="Delete" entries={[entry]} />}
+        {rights.mayWrite && <TrashButton action="restore" entries={[entry]} onChoose={onChoose} />}
+        {rights.mayPurge && <TrashButton action="purge" entries={[entry]} onChoose={onChoose} />}
       </div>
     </li>
-  );
-}
-
-function aboutHistory(entries: readonly TrashEntry[]): string {
-  const kept = formatItems(entries.filter(({ isInHistory }) => isInHistory));
-  return `${kept} cannot be deleted permanently yet, because a bucket's history keeps all that was deleted within its period.`;
-}
-
-interface PurgeProps {
-  readonly label: "Delete" | "Delete selected";
-  readonly entries: readonly TrashEntry[];
-}
-
-function PurgeButton({ label, entries }: PurgeProps) {
-  const free = entries.filter(({ isInHistory }) => !isInHistory);
-  if (free.length === 0) return null;
-  const subject = label === "Delete" ? (free[0]?.path ?? "") : formatItems(free);
-  return (
-    <ConfirmButton
-      label={label}
-      subject={subject}
-      title={`Delete ${subject} permanently?`}
-      action="Delete permanently"
-      undo={null}
-      onConfirm={() => purge(free)}
-    >
-      <p>This deletes all versions, except for those that object lock protects.</p>
-      {free.length < entries.length && <p>{aboutHistory(entries)}</p>}
-      <p class="soft">{ABOUT_SPACE}</p>
-    </ConfirmButton>
-  );
-}
-
-interface WholeTrashProps {
-  readonly path: string;
-  readonly action: "restore" | "purge";
-  readonly onClose: () => void;
-}
-
-/** Restores or purges exactly the files that it has counted for the question. */
-function WholeTrash({ path, action, onClose }: WholeTrashProps) {
-  const signal = useClosing();
-  const { answer, failure } = useAnswer(path, () => wholeListing<TrashEntry>({ call: "trash", query: { path } }, signal));
-  const [withVersioned, setWithVersioned] = useState(false);
-  const [withMoved, setWithMoved] = useState(false);
-  const title = `${action === "purge" ? "Empty" : "Restore everything in"} the trash${path === "/" ? "" : ` of ${path}`}?`;
-  if (answer === undefined) return <Notice title={title} text={failure ?? "Counting the files …"} onClose={onClose} />;
-  const { entries, next, incomplete } = answer;
-  const rest = (next !== "" || incomplete !== "") && (
-    <p>The trash may have more files, because {incomplete || `only the first ${formatCount(LISTED_MAX)} are counted`}.</p>
-  );
-  const moved = entries.filter(({ isMoved }) => isMoved);
-  const restored = withMoved ? entries : entries.filter(({ isMoved }) => !isMoved);
-  if (action === "restore")
-    return (
-      <Confirmation
-        title={title}
-        action="Restore all"
-        undo="You can delete the files again."
-        onConfirm={() => (restored.length > 0 ? restore(restored) : announce("Nothing was restored."))}
-        onClose={onClose}
-      >
-        <p>This restores {formatTotal(restored)}.</p>
-        {moved.length > 0 && (
-          <label class="check">
-            <input type="checkbox" checked={withMoved} onChange={() => setWithMoved(!withMoved)} />
-            Also restore what was moved or renamed ({formatItems(moved)})
-          </label>
-        )}
-        {rest}
-      </Confirmation>
-    );
-  const free = entries.filter(({ isInHistory }) => !isInHistory);
-  if (free.length === 0 && entries.length > 0) return <Notice title={title} text={aboutHistory(entries)} onClose={onClose} />;
-  const versioned = free.filter(({ isVersioned }) => isVersioned);
-  const chosen = withVersioned ? free : free.filter(({ isVersioned }) => !isVersioned);
-  const confirm = (): void => (chosen.length > 0 ? purge(chosen) : announce("Nothing was deleted."));
-  return (
-    <Confirmation title={title} action="Delete permanently" undo={null} onConfirm={confirm} onClose={onClose}>
-      <p>This deletes {formatTotal(chosen)} with all earlier versions, except for those that object lock protects.</p>
-      {free.length < entries.length && <p>{aboutHistory(entries)}</p>}
-      <p class="soft">{ABOUT_SPACE}</p>
-      {versioned.length > 0 && (
-        <label class="check">
-          <input type="checkbox" checked={withVersioned} onChange={() => setWithVersioned(!withVersioned)} />
-          Also delete the {formatItems(versioned)} that versioning keeps
-        </label>
-      )}
-      {rest}
-    </Confirmation>
   );
 }
