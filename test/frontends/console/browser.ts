@@ -116,3 +116,13 @@ export async function flawsOf(page: Page): Promise<readonly string[]> {
 export async function isTooWide(page: Page): Promise<boolean> {
   return await page.evaluate("document.documentElement.scrollWidth > document.documentElement.clientWidth");
 }
+
+/** The steps of somebody who moves between the views of a page, and reads them. */
+export function reader(page: Page) {
+  return {
+    open: (place: string) => page.goto(page.url().replace(/#.*/, `#/${place}`)),
+    see: (text: string | RegExp) => page.locator("main").getByText(text).first().waitFor(),
+    press: (name: string) => page.getByRole("button", { name, exact: true }).click(),
+    text: () => page.locator("main").innerText(),
+  };
+}

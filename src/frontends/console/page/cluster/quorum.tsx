@@ -261,7 +261,9 @@ function Plan({ quorum: { n, w, r }, isCurrent, plan, warning }: PlanProps) {
         <>
           <p class="soft">
             The change would check {formatFiles(plan.files)}, and copy about {formatSize(plan.sizeBytes)}.{" "}
-            {plan.waitsFor.length === 0 && `That takes roughly ${formatDuration(plan.aboutMs)}, and interrupts no requests.`}
+            {plan.waitsFor.length === 0 &&
+              plan.aboutMs > 0 &&
+              `That takes roughly ${formatDuration(plan.aboutMs)}, and interrupts no requests.`}
           </p>
           {plan.waitsFor.length > 0 && <p class="banner warning">The change cannot finish now: {plan.waitsFor.join("; ")}.</p>}
           <Command>{shellCommand`qdfs quorum set n=${n},w=${w},r=${r}`}</Command>
