@@ -10,7 +10,7 @@ import { Figures, inTurns } from "../figures.ts";
 import { executableOf } from "../programs.ts";
 import { BUCKET, PREFIX, type S3Client } from "../s3-client.ts";
 import { type Section, say } from "../section.ts";
-import type { Setup } from "../store.ts";
+import { eventually, type Setup } from "../store.ts";
 import { MINIO, startMinio, WITHOUT_SCANNER } from "../stores/minio.ts";
 import { startOneServer } from "../stores/qdfs.ts";
 
@@ -62,7 +62,8 @@ async function start(store: (typeof STORES)[number], setup: Setup, kind: BrokerK
   const { client } = await (store === "qdfs"
     ? startOneServer(setup, [], 0, { variables })
     : startMinio(setup, 1, { ...WITHOUT_SCANNER, ...variables }));
-  await client.send("PUT", `/${BUCKET}?notification=`, { body: rulesFor(kind, "APP") });
+  // MinIO without a queue refuses the rule until it has connected to the broker.
+  await eventually(() => client.send("PUT", `/${BUCKET}?notification=`, { body: rulesFor(kind, "APP") }));
   return client;
 }
 
