@@ -102,7 +102,7 @@ test("every command that a document shows exists, and has the flags that it is g
   }
   const documents = [
     "{README,ARCHITECTURE,CONTRIBUTING,SECURITY}.md",
-    "docs/{start,guides,operations,internals}/**/*.md",
+    "docs/{start,guides,operations,reference,internals}/**/*.md",
   ].flatMap((pattern) => [...new Bun.Glob(pattern).scanSync({ cwd: ROOT })]);
   const shown = documents.flatMap((file) =>
     [...read(file).matchAll(/`qdfs ([a-z][\w-]*)([^`|;]*)`/g)].map(([, verb = "", rest = ""]) => ({ file, verb, rest })),

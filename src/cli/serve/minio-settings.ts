@@ -35,7 +35,7 @@ const REFUSED: readonly (readonly [RegExp, string])[] = [
     "qdfs has no key service. MINIO_KMS_SECRET_KEY or --encrypt encrypts its data (see docs/operations/security.md#encryption-at-rest)",
   ],
   [/^MINIO_IDENTITY_OPENID_/, "OpenID Connect has no such setting (see docs/guides/single-sign-on.md)"],
-  [/^MINIO_IDENTITY_LDAP_/, "LDAP has no such setting (see docs/internals/ldap.md#minios-variables)"],
+  [/^MINIO_IDENTITY_LDAP_/, "LDAP has no such setting (see docs/reference/ldap.md#minios-variables)"],
   [
     // MinIO has no settings named MINIO_IDENTITY_STS_*, and ignores them.
     /^MINIO_IDENTITY_(?!STS_)|^MINIO_POLICY_/,

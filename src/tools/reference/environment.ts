@@ -23,7 +23,7 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     UV_THREADPOOL_SIZE:
       "how many file operations of a DataNode can wait for the disk at the same time (default: 64, or 1/32 of a limit on processes)",
     TMPDIR:
-      "where a gateway keeps the [unfinished chunks of slow uploads](../internals/zero-copy.md#when-a-gateway-runs-out-of-memory)",
+      "where a gateway keeps the [unfinished chunks of slow uploads](server.md#when-a-gateway-runs-out-of-memory)",
     TERM: "`dumb` turns off progress bars and full screens",
   },
   S3: {
@@ -49,9 +49,9 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     "MINIO_AUDIT_WEBHOOK_ENABLE MINIO_AUDIT_WEBHOOK_ENDPOINT":
       "define an [audit webhook](audit-webhook.md#settings). `qdfs up` and `qdfs s3` read them, too",
     MINIO_IDENTITY_OPENID_CONFIG_URL:
-      "defines an [OpenID Connect provider](../internals/access-behaviour.md#minios-variables-for-single-sign-on)",
+      "defines an [OpenID Connect provider](single-sign-on.md#minios-variables)",
     MINIO_IDENTITY_LDAP_SERVER_ADDR:
-      "defines an [LDAP directory](../internals/ldap.md#minios-variables). `qdfs s3` and `qdfs user` read it, too",
+      "defines an [LDAP directory](ldap.md#minios-variables). `qdfs s3` and `qdfs user` read it, too",
     MINIO_IDENTITY_LDAP_LOOKUP_BIND_PASSWORD: "the password of the account that searches that directory",
     MINIO_STS_DURATION: "the maximum duration of an OpenID Connect or LDAP session",
     MINIO_CONFIG_ENV_FILE: "a [file of variables](../start/one-machine.md#minios-arguments-and-variables)",

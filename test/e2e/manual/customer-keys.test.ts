@@ -20,7 +20,7 @@ test.if(LONG)("the manual stores and reads objects of SSE-C with three clients, 
   await server.ready;
   const { accessKey, secretKey } = server;
   const endpoint = server.endpoint.replace("http:", "https:");
-  await using guide = await TypedDocument.open("docs/operations/security.md", "docs/internals/encryption.md");
+  await using guide = await TypedDocument.open("docs/operations/security.md", "docs/reference/encryption.md");
   const keys = `aws_access_key_id = ${accessKey}\naws_secret_access_key = ${secretKey}`;
   await guide.write(".aws/config", `[default]\nregion = us-east-1\nendpoint_url = ${endpoint}\nca_bundle = ${ca}\n${keys}\n`);
   const remote = `type = s3\nprovider = Other\nendpoint = ${endpoint}\naccess_key_id = ${accessKey}\nsecret_access_key = ${secretKey}`;

@@ -34,7 +34,7 @@ test.if(LONG)("docs/operations/security.md makes a running cluster secure", asyn
 });
 
 test.if(LONG)("the pages on encryption work for an operator, and the disks show nothing of what was stored", async () => {
-  await using guide = await TypedDocument.open("docs/operations/security.md", "docs/internals/encryption.md");
+  await using guide = await TypedDocument.open("docs/operations/security.md", "docs/reference/encryption.md");
   await guide.type("servers");
   const options = "--supernode TOKEN --encrypt --key-file /etc/qdfs.key";
   for (const disk of [2, 3]) await guide.serve(`qdfs datanode --host 10.0.0.${disk} --data /disk${disk}/qdfs ${options}`);
@@ -54,7 +54,7 @@ test.if(LONG)("the pages on encryption work for an operator, and the disks show 
 });
 
 test.if(LONG)("docs/operations/security.md converts a store that has data", async () => {
-  await using guide = await TypedDocument.open("docs/operations/security.md", "docs/internals/encryption.md");
+  await using guide = await TypedDocument.open("docs/operations/security.md", "docs/reference/encryption.md");
   await guide.serve("qdfs server /disk1 --port 7000 --address 127.0.0.1:0");
   await guide.run("head -c 32 /dev/urandom > /etc/qdfs.key; echo recognisable | qdfs put - /small");
   await guide.stop("");
@@ -73,9 +73,9 @@ test.if(LONG)("erasing as in docs/operations/space.md leaves nothing of an objec
   await guide.run("grep -rq kept /disk1 && ! grep -r recognisable /disk1");
 });
 
-test.if(LONG)("docs/internals/encryption.md works with the tools that people have", async () => {
+test.if(LONG)("docs/reference/encryption.md works with the tools that people have", async () => {
   await installClients();
-  await using guide = await TypedDocument.open("docs/operations/security.md", "docs/internals/encryption.md");
+  await using guide = await TypedDocument.open("docs/operations/security.md", "docs/reference/encryption.md");
   await guide.run("head -c 32 /dev/urandom > key");
   await guide.serve("qdfs up --temp --no-s3 --secure --encrypt --key-file key");
   await guide.run("qdfs login TOKEN");

@@ -20,7 +20,7 @@ const [port, keycloakPort, s3Port, consolePort] = [await freePort(), await freeP
 
 function expectInGuide(output: string): void {
   const flat = (text: string): string => text.trim().replaceAll(/\s+/g, "");
-  const pages = [GUIDE, "docs/internals/access-behaviour.md"].map((page) => readFileSync(join(ROOT, page), "utf8"));
+  const pages = [GUIDE, "docs/reference/single-sign-on.md"].map((page) => readFileSync(join(ROOT, page), "utf8"));
   const blocks = pages.join("\n").matchAll(/^```text\n(.*?)^```$/gms);
   expect([...blocks].map(([, block]) => flat(block))).toContain(flat(output));
 }

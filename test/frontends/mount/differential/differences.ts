@@ -1,7 +1,7 @@
 /** Where a mount differs from a local disk on purpose. The random programs leave these calls out. */
 
 export interface KnownDifference {
-  /** The words of docs/guides/mount.md or docs/internals/mount-behaviour.md that say so. */
+  /** The words of docs/guides/mount.md or docs/reference/mount.md that say so. */
   readonly because: string;
   /** A program for interpreter.c that shows it. */
   readonly program: string;

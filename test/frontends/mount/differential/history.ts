@@ -1,6 +1,6 @@
 /**
  * Derives from a program's run on the local disk what it may leave in the cluster, by the rules of docs/guides/mount.md and
- * docs/internals/mount-behaviour.md. It follows only names and descriptors. All contents come from the local disk.
+ * docs/reference/mount.md. It follows only names and descriptors. All contents come from the local disk.
  */
 import { CHUNK_BYTES_DEFAULT, KIB } from "../../../../src/core/limits.ts";
 import { NAMES } from "./generate.ts";

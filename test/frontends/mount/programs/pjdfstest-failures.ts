@@ -1,7 +1,7 @@
 /** The tests of pjdfstest that a mount must fail. */
 
 export interface Failures {
-  /** The words of docs/guides/mount.md or docs/internals/mount-behaviour.md from which they follow. */
+  /** The words of docs/guides/mount.md or docs/reference/mount.md from which they follow. */
   readonly because: string;
   /** A part of what each of them says. */
   readonly error: RegExp;

@@ -124,7 +124,7 @@ const FORMS = {
   "x-minio-origin-endpoint": /^http:\/\/127\.0\.0\.1:\d+$/,
 };
 
-/** The fields that qdfs leaves empty or omits, as docs/internals/minio-directory.md lists them. */
+/** The fields that qdfs leaves empty or omits, as docs/reference/notifications.md lists them. */
 const EMPTY = /x-amz-(request-id|id-2)$|\.listener\..*(sourceIPAddress|host|userAgent|origin-endpoint)$/;
 const OMITTED = /\.listener\..*object-lock|(copy|multipart|form|delete)\..*responseElements\.content-length$/;
 /** The values that only qdfs reports: who has signed a form, and the null version after two kinds of requests. */
