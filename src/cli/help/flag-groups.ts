@@ -13,7 +13,7 @@ const GROUPS: Readonly<Record<string, string>> = {
   Logs: "log-format access-log access-log-size audit audit-size audit-anchor audit-webhook webhook queue webhook-format",
   Backup: "backup-to backup-at backup-keep backup-keep-monthly backup-exclude backup-key",
   Mirror: "mirror mirror-every mirror-keep mirror-max-delete",
-  "From MinIO": "leave-out ignore-minio remove-minio config-dir",
+  "From MinIO": "prepare prepare-rate compat leave-out ignore-minio remove-minio config-dir",
   "After a failure": "restored recover-from without-others new-keys timeout",
 };
 

@@ -82,7 +82,7 @@ export class UpCommand extends GatewayCommand {
   });
   readonly nodes = clusterOptions.nodes(DEFAULTS.up);
   readonly supernodes = Option.String("--supernodes", {
-    description: `K number of SuperNodes, at most ${SUPERNODES_MAX} (default: as at the last start, initially 1)`,
+    description: `K number of SuperNodes, at most ${SUPERNODES_MAX} (default: as at the last start; initially 1, or up to 5 for a list of disks)`,
   });
   readonly port = Option.String("--port", String(DEFAULTS.supernode.port), {
     description: `PORT port of the first SuperNode; 0: free ports for all (default: ${DEFAULTS.supernode.port})`,
