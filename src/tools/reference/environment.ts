@@ -22,8 +22,7 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     MIMALLOC_PURGE_DELAY: "after how many milliseconds a server gives freed memory back to the system (default: 2000)",
     UV_THREADPOOL_SIZE:
       "how many file operations of a DataNode can wait for the disk at the same time (default: 64, or 1/32 of a limit on processes)",
-    TMPDIR:
-      "where a gateway keeps the [unfinished chunks of slow uploads](server.md#when-a-gateway-runs-out-of-memory)",
+    TMPDIR: "where a gateway keeps the [unfinished chunks of slow uploads](server.md#when-a-gateway-runs-out-of-memory)",
     TERM: "`dumb` turns off progress bars and full screens",
   },
   S3: {
@@ -48,8 +47,7 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     MINIO_NOTIFY_KIND_SETTING: "defines a [webhook or a queue](notifications.md#minios-variables)",
     "MINIO_AUDIT_WEBHOOK_ENABLE MINIO_AUDIT_WEBHOOK_ENDPOINT":
       "define an [audit webhook](audit-webhook.md#settings). `qdfs up` and `qdfs s3` read them, too",
-    MINIO_IDENTITY_OPENID_CONFIG_URL:
-      "defines an [OpenID Connect provider](single-sign-on.md#minios-variables)",
+    MINIO_IDENTITY_OPENID_CONFIG_URL: "defines an [OpenID Connect provider](single-sign-on.md#minios-variables)",
     MINIO_IDENTITY_LDAP_SERVER_ADDR:
       "defines an [LDAP directory](ldap.md#minios-variables). `qdfs s3` and `qdfs user` read it, too",
     MINIO_IDENTITY_LDAP_LOOKUP_BIND_PASSWORD: "the password of the account that searches that directory",
