@@ -84,9 +84,9 @@ test("where no code can be used, the default is at most five copies, and only th
   expect(summary(unevenZones)).toBe("5,3,3 copies 5");
 });
 
-test("with the real placement, a wider quorum survives any one of three machines or zones, and its code is no risk", () => {
+test("with the real placement, a wider quorum survives any one of three machines or zones, and its code is no risk", async () => {
   const machine = fc.record({ size: fc.integer({ min: 1, max: 5 }), zone: fc.constantFrom("", "", "b", "c") });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(machine, { minLength: 3, maxLength: 6 }), fc.integer({ min: 2, max: 4 }), (all, failures) => {
       const disks = all.flatMap(({ size, zone }, host) => Array.from({ length: size }, () => ({ hostId: `h${host}`, zone })));
       const { quorum, codes } = planProtection(disks, { failures });

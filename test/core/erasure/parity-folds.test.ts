@@ -12,8 +12,8 @@ const stripes = fc.record({
   shardBytes: fc.oneof(fc.integer({ min: 1, max: 40_000 }), fc.constantFrom(255, 256, 16_064, 16_065, 16_066)),
 });
 
-test("a right stripe passes, and one with any flipped bit does not", () => {
-  fc.assert(
+test("a right stripe passes, and one with any flipped bit does not", async () => {
+  await fc.assert(
     fc.property(stripes, fc.nat(), fc.nat(), fc.nat(7), (code, place, at, bit) => {
       const { shards } = encodeStripe(bytesOf(code.k * code.shardBytes), code);
       expect(hasRightFolds(shards, code.k)).toBe(true);
