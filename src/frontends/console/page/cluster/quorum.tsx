@@ -160,11 +160,23 @@ function Stepper({ label, short, value, most, onChange }: StepperProps) {
         {label} <span class="soft">{short}</span>
       </span>
       <span class="row">
-        <button type="button" aria-label={`${label}: fewer`} disabled={value <= 1} onClick={() => onChange(value - 1)}>
+        <button
+          type="button"
+          data-repeatable
+          aria-label={`${label}: fewer`}
+          disabled={value <= 1}
+          onClick={() => onChange(value - 1)}
+        >
           −
         </button>
         <output>{value}</output>
-        <button type="button" aria-label={`${label}: more`} disabled={value >= most} onClick={() => onChange(value + 1)}>
+        <button
+          type="button"
+          data-repeatable
+          aria-label={`${label}: more`}
+          disabled={value >= most}
+          onClick={() => onChange(value + 1)}
+        >
           +
         </button>
       </span>

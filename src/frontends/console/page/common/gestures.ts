@@ -9,8 +9,11 @@ const SETTLING_MS = 400;
 const SETTLING = "data-settling";
 
 const CONTROLS = "button, a[href], summary, input:is([type=checkbox], [type=radio])";
-/** Controls that only change what is shown or selected, so that people may click them as fast as they like. */
-const TOGGLES = "input, summary, th button, [aria-expanded], [aria-pressed]";
+/**
+ * Controls that only change what is shown or selected, so that people may click them as fast as they like. `data-repeatable` marks
+ * a button that is meant to be clicked several times, such as the plus beside a number.
+ */
+const TOGGLES = "input, select, summary, th button, [aria-expanded], [aria-pressed], [data-repeatable]";
 
 export function guardGestures(): void {
   ignoreSecondClicks();
