@@ -361,7 +361,11 @@ function Secret({ name, isMissing, onChange }: Omit<EntryProps, "all"> & { reado
             question={question}
             onCancel={close}
           >
-            <Input label="New secret key" name="secretKey" hint="Leave it empty to get a random one." />
+            <Input
+              label="New secret key"
+              name="secretKey"
+              hint={isOwn ? "You need it to sign in again at once." : "Leave it empty to get a random one."}
+            />
           </Form>
         )}
       </DialogButton>
