@@ -34,7 +34,7 @@ export function moveOf({ tombstone, headers }: Pick<Version, "tombstone" | "head
 }
 
 /**
- * Whether a name is the old name of a moved file,: the newest content that it keeps, if any, was moved away.
+ * Whether a name is the old name of a moved file: the newest content that it keeps, if any, was moved away.
  * `versions` are those of its head, newest first.
  */
 export function isOldName<One extends Pick<Version, "version" | "tombstone">>(

@@ -86,3 +86,11 @@ test("files that came from buckets with a history or versioning leave the trash,
   ]);
   expect([await trashOf("/docs/came"), await contentsOf("/kept/a"), await contentsOf("/versioned/a")]).toEqual([[], [1], [1]]);
 });
+
+test("the versions of a name mark the file that its trash lists, and no file that was only moved", async () => {
+  await cover("/docs/marked/a");
+  await put("/docs/marked/b", "moved").then(() => served.s3.client.move("/docs/marked/b", "/docs/marked/c"));
+  const marked = async (path: string) =>
+    (await anna.call("GET versions", { path })).json.flatMap(({ version, isInTrash }) => (isInTrash ? version : []));
+  expect([await marked("/docs/marked/a"), await marked("/docs/marked/b")]).toEqual([[1], []]);
+});

@@ -16,7 +16,7 @@ import { type DoneCheck, isMoved, isRemoved, isRestored, unlessDone } from "./al
 import { downloadZip, prepareZip } from "./archive.ts";
 import { setLegalHold, setTags } from "./file-attributes.ts";
 import { createFolder, move, remove, requireNoBucket, restore } from "./file-changes.ts";
-import { copies, details, ENTRIES_MAX, folder, folderRights, namesIn, type Page, tree, visibleVersions } from "./files.ts";
+import { copies, details, ENTRIES_MAX, folder, folderRights, markedVersions, namesIn, type Page, tree } from "./files.ts";
 import { pastFolder, previewRollback, removeUnchanged, rollBack } from "./past.ts";
 import { purge, trash } from "./trash.ts";
 import { abortUpload, completeUpload, put, putPart } from "./uploads.ts";
@@ -44,7 +44,7 @@ export const FILE_CALLS: readonly (readonly [string, Call])[] = [
     s3Call(
       (query) => [onVersionsOf(path(query))],
       (request) =>
-        visibleVersions(request, path(request.query), request.query.has("below") ? count(request.query, "below") : undefined),
+        markedVersions(request, path(request.query), request.query.has("below") ? count(request.query, "below") : undefined),
     ),
   ],
   ["GET content", versionCall((request, file) => download(request, file, version(request.query)))],

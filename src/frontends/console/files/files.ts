@@ -16,7 +16,7 @@ import { LOCK, retainedUntilMs } from "../../../core/cluster/retention/locks.ts"
 import type { ListEntry, NameEntry } from "../../../core/wire/generated/messages.ts";
 import { moveOf } from "../../../core/wire/rename-record.ts";
 import { requireComplete } from "../../buckets/buckets.ts";
-import { keptVersions } from "../../buckets/versions.ts";
+import { earlierDeleted, keptVersions, recentVersions } from "../../buckets/versions.ts";
 import { contentTypeOf, etagOf, TAGGING, tagsOf } from "../../s3-protocol/attributes.ts";
 import { shownVersions } from "../../s3-protocol/find-version.ts";
 import { ALL_RIGHTS, type FileDetails, type FolderRights, VERSIONS_MAX } from "../models/file-model.ts";
@@ -190,7 +190,7 @@ function shownVersion({ version, tombstone, headers, sizeBytes, writtenAtMs, by,
 }
 
 /** Like `versions`, but a user sees no authors or checksums, and hidden versions only with the right to them. */
-export async function visibleVersions(request: ConsoleRequest, path: string, below?: number): Promise<readonly FileVersion[]> {
+async function visibleVersions(request: ConsoleRequest, path: string, below?: number): Promise<readonly FileVersion[]> {
   if (request.rights.isOperator) return await versions(request.client, path, below);
   const settings = await settingsOf(request, path);
   const all = (await request.rights.allows(onHiddenVersions(path)))
@@ -204,6 +204,14 @@ export async function visibleVersions(request: ConsoleRequest, path: string, bel
   }
   if (found.length === 0 && below === undefined) throw new QdfsError("NOT_FOUND", `${path} does not exist`, { path });
   return found;
+}
+
+/** Like `visibleVersions`, but if the name's newest file was moved away, it marks the version that the trash lists. */
+export async function markedVersions(request: ConsoleRequest, path: string, below?: number): Promise<readonly FileVersion[]> {
+  const visible = await visibleVersions(request, path, below);
+  if (below !== undefined || visible[0]?.movedTo === undefined) return visible;
+  const deleted = await earlierDeleted(request, path, await recentVersions(request, path));
+  return visible.map((one) => (one.version === deleted?.content.version ? { ...one, isInTrash: true } : one));
 }
 
 /** What each replica of these files holds now. */

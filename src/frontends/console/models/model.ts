@@ -276,6 +276,8 @@ export interface FileVersion {
   readonly isDeletion: boolean;
   /** Set if the deletion is the end of a move: the new path, or "" for a user, who may have no right to know it. */
   readonly movedTo?: string | undefined;
+  /** Set for the last version of a file that was deleted before a later file of its name was moved away. */
+  readonly isInTrash?: true;
   readonly sizeBytes: number;
   readonly writtenAtMs: number;
   readonly by: string;

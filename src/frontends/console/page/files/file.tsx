@@ -59,7 +59,7 @@ export function OneFile({ path, need, mayWrite, isReadOnly }: OneFileProps) {
     if (kept !== undefined && newest !== file?.version) versions.again();
   }, [details.atMs, details.failure]);
   const isDeleted = kept?.[0]?.isDeletion === true;
-  const isInTrash = isDeleted && kept[0]?.movedTo === undefined && kept.some(({ isDeletion }) => !isDeletion);
+  const isInTrash = isDeleted && kept.some((one) => (kept[0]?.movedTo === undefined ? !one.isDeletion : one.isInTrash));
   const restore = (): void => startJob({ call: "restore-files", items: [{ path }], doing: "Restoring", done: () => "restored" });
   return (
     <aside class="detail" aria-label={name} onKeyDown={({ key }) => key === "Escape" && location.assign(folder)}>
@@ -73,7 +73,7 @@ export function OneFile({ path, need, mayWrite, isReadOnly }: OneFileProps) {
       </header>
       {isDeleted && file === undefined ? (
         <div class="row apart">
-          <Gone movedTo={kept[0]?.movedTo} />
+          <Gone movedTo={kept[0]?.movedTo} isInTrash={isInTrash} />
           {isInTrash && mayWrite && !isReadOnly && (
             <button type="button" onClick={restore}>
               Restore
@@ -120,12 +120,13 @@ export function OneFile({ path, need, mayWrite, isReadOnly }: OneFileProps) {
   );
 }
 
-function Gone({ movedTo }: Pick<FileVersion, "movedTo">) {
+function Gone({ movedTo, isInTrash }: Pick<FileVersion, "movedTo"> & { readonly isInTrash: boolean }) {
   if (movedTo === undefined) return <p>This file is deleted.</p>;
-  if (movedTo === "") return <p>This file was moved or renamed.</p>;
+  const subject = isInTrash ? "This file is deleted. A later file of its name" : "This file";
+  if (movedTo === "") return <p>{subject} was moved or renamed.</p>;
   return (
     <p>
-      This file was moved to <a href={routeOf("file", movedTo)}>{movedTo}</a>.
+      {subject} was moved to <a href={routeOf("file", movedTo)}>{movedTo}</a>.
     </p>
   );
 }
