@@ -2,6 +2,14 @@
 import { disabledGuards, type UnitTestBug } from "./planted-bug.ts";
 
 export const PURGE_GUARD_BUGS: readonly UnitTestBug[] = [
+  ...disabledGuards("src/frontends/console/files/trash.ts", "test/frontends/console/trash.test.ts", [
+    [
+      "a repeated purge of an old name takes a deleted file",
+      "isMoved ? undefined :",
+      "false ? undefined :",
+      "a repeated request",
+    ],
+  ]),
   ...disabledGuards("src/datanode/coordinator/coordinator.ts", "test/datanode/garbage/purge-guards.test.ts", [
     ["a version that is current again is discarded as old", "newest.current.version > old.version &&", "", "current again"],
   ]),

@@ -94,3 +94,30 @@ test("the versions of a name mark the file that its trash lists, and no file tha
     (await anna.call("GET versions", { path })).json.flatMap(({ version, isInTrash }) => (isInTrash ? version : []));
   expect([await marked("/docs/marked/a"), await marked("/docs/marked/b")]).toEqual([[1], []]);
 });
+
+test("a repeated request for one of the two files of a name succeeds, and leaves the other one alone", async () => {
+  const cases = [
+    ["moved", "purge-files", { withMoved: "" }, [1]],
+    ["deleted", "purge-files", {}, [3]],
+    ["restored", "restore-files", {}, [5, 3, 1]],
+  ] as const;
+  const outcomes = [];
+  for (const [name, call, query] of cases) {
+    const path = `/docs/repeated/${name}/a`;
+    await cover(path);
+    const rows = await trashOf(`/docs/repeated/${name}`, root, query);
+    await root.call(`POST ${call}`, {}, rows);
+    outcomes.push([(await root.call(`POST ${call}`, {}, rows)).json[0].failure, await contentsOf(path)]);
+  }
+  expect(outcomes).toEqual(cases.map(([, , , kept]) => [undefined, kept]));
+});
+
+test("a file that was restored and moved after the question is not reported as deleted", async () => {
+  const { client } = served.s3;
+  const path = "/docs/meanwhile/a";
+  await put(path, "deleted").then(() => client.remove(path));
+  const rows = await trashOf("/docs/meanwhile");
+  await client.restore(path, 0).then(() => client.move(path, `${path} renamed`));
+  expect((await root.call("POST purge-files", {}, rows)).json).toMatchObject([{ isOutdated: true }]);
+  expect(await contentsOf(path)).toEqual([3, 1]);
+});

@@ -3,6 +3,7 @@
  * in another tab. Unlike requests/repeats.ts, this reads the store, so it also works on another server, or after a restart.
  */
 import { codeOf, ignoreFailure } from "../../../core/base/errors.ts";
+import { COVERING_VERSIONS_MAX, deletedBeforeMove } from "../../../core/register/deleted-file.ts";
 import { moveOf } from "../../../core/wire/rename-record.ts";
 import { keptVersions } from "../../buckets/versions.ts";
 import type { BatchItem, Outcome } from "../models/file-model.ts";
@@ -46,8 +47,10 @@ export const isRemoved: DoneCheck = async (unchecked, { path, version }) => {
 };
 
 /** The file is back with the content and the time that it had before its deletion. An upload has a time of its own. */
-export const isRestored: DoneCheck = async (unchecked, { path }) => {
-  const [current, end, before] = await keptVersions(await unchecked.permit(onObject("GetObject", path)), path, { limit: 3 });
-  const isBack = current?.tombstone === false && end?.tombstone && before?.tombstone === false;
+export const isRestored: DoneCheck = async (unchecked, { path, isMoved: wantsMoved }) => {
+  const request = await unchecked.permit(onObject("GetObject", path));
+  const [current, ...older] = await keptVersions(request, path, { limit: COVERING_VERSIONS_MAX + 1 });
+  const before = (wantsMoved ? undefined : deletedBeforeMove(older)?.content) ?? older.find(({ tombstone }) => !tombstone);
+  const isBack = current?.tombstone === false && older[0]?.tombstone && before !== undefined;
   return isBack && current.checksum === before.checksum && current.modifiedAtMs === before.modifiedAtMs ? {} : undefined;
 };

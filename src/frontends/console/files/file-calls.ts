@@ -89,7 +89,9 @@ export const FILE_CALLS: readonly (readonly [string, Call])[] = [
   ["POST restore-files", batchCall((request, item) => restore(request, item.path, item.isMoved ? "moved" : 0), isRestored)],
   [
     "POST purge-files",
-    perKeyCall((request) => eachItem(request, (item) => purge(request, item.path, required(item.version, "version")))),
+    perKeyCall((request) =>
+      eachItem(request, (item) => purge(request, item.path, required(item.version, "version"), item.isMoved)),
+    ),
   ],
   [
     "GET past",

@@ -13,7 +13,7 @@ import { FILES_IN_FLIGHT } from "../../../core/limits.ts";
 import { moveOf } from "../../../core/wire/rename-record.ts";
 import { bucketOf } from "../../buckets/bucket-name.ts";
 import { areSettingsHidden, protectWindow, WRITE_RULES } from "../../buckets/object-writes.ts";
-import { earlierDeleted, recentVersions, storedId, storedVersions } from "../../buckets/versions.ts";
+import { earlierDeleted, keptVersions, recentVersions, storedId, storedVersions } from "../../buckets/versions.ts";
 import type { Outcome, TrashEntry, TrashPage } from "../models/file-model.ts";
 import type { ConsoleRequest, UncheckedRequest } from "../requests/call.ts";
 import { settingsOf } from "../requests/deletion-rules.ts";
@@ -49,12 +49,17 @@ const oldNamesOfBatch = new WeakMap<UncheckedRequest, OldNames>();
 /**
  * Permanently deletes the versions of a deleted file, also at its old names, except for locked ones. `listed` is the version that
  * the trash has shown, which precedes the deletion. So a file that has been restored or written since is left alone. The result
- * says if another bucket keeps the file under an old name.
+ * says if another bucket keeps the file under an old name. With `isMoved`, the listed file is the one that was moved away.
  * @throws QdfsError ACCESS_DENIED, VERSION_DIFFERS; NOT_ALLOWED: some versions stay
  */
-export async function purge(unchecked: UncheckedRequest, path: string, listed: number): Promise<Pick<Outcome, "keptBy">> {
+export async function purge(
+  unchecked: UncheckedRequest,
+  path: string,
+  listed: number,
+  isMoved = false,
+): Promise<Pick<Outcome, "keptBy">> {
   const request = await unchecked.permit(onObject("DeleteObjectVersion", path, listed + 1));
-  const chosen = await chosenFile(request, path, listed);
+  const chosen = await chosenFile(request, path, listed, isMoved);
   if (chosen === undefined) return {};
   const { deletion, above } = chosen;
   const fileIds = await fileIdsOf(request, path, deletion);
@@ -90,23 +95,30 @@ export async function purge(unchecked: UncheckedRequest, path: string, listed: n
 
 /**
  * The versions of the listed file lie between the number `above` and its `deletion`. A name can keep both a deleted file and a
- * later one that was moved away, and each is deleted on its own. @throws QdfsError VERSION_DIFFERS
+ * later one that was moved away, and each is deleted on its own. Undefined: nothing is left of the listed file, as after an
+ * attempt whose answer was lost. @throws QdfsError VERSION_DIFFERS
  */
 async function chosenFile(
   request: ConsoleRequest,
   path: string,
   listed: number,
+  isMoved: boolean,
 ): Promise<{ readonly deletion: FileVersion; readonly above: number } | undefined> {
   const recent = await recentVersions(request, path);
   const [current] = recent;
   if (current === undefined) return undefined;
   const earlier = (await earlierDeleted(request, path, recent))?.deletion;
   if (earlier?.version === listed + 1) return { deletion: earlier, above: 0 };
-  if (!current.tombstone || current.version !== listed + 1)
+  if (!current.tombstone || current.version !== listed + 1) {
+    if (moveOf(current) !== undefined && (await keptVersions(request, path, { below: listed + 1, limit: 1 })).length === 0)
+      return undefined;
     throw new QdfsError("VERSION_DIFFERS", "it has been restored or written meanwhile, and was left alone", { path });
+  }
   if (earlier === undefined) return { deletion: current, above: 0 };
   const keepsMoved = recent.some(({ tombstone, version }) => !tombstone && version > earlier.version);
-  return keepsMoved ? { deletion: current, above: earlier.version } : { deletion: earlier, above: 0 };
+  if (keepsMoved) return { deletion: current, above: earlier.version };
+  // Once the moved file is gone, the trash lists the deleted one under the same number.
+  return isMoved ? undefined : { deletion: earlier, above: 0 };
 }
 
 /** The IDs that the versions of a deleted file may have got in a move, back to where another file was moved away. */

@@ -89,7 +89,7 @@ export interface BatchItem {
   readonly to?: string;
   /** For a deletion, a purge or a rollback, the version that the user was shown. Any other one is left alone. */
   readonly version?: number;
-  /** For a restore, that the file which was moved away is meant, even if the name also keeps a deleted one. */
+  /** For a restore or a purge, that the file which was moved away is meant, even if the name also keeps a deleted one. */
   readonly isMoved?: boolean;
 }
 

@@ -33,7 +33,7 @@ function restore(entries: readonly TrashEntry[]): void {
 }
 
 function purge(entries: readonly TrashEntry[]): void {
-  const items = entries.map(({ path, version }) => ({ path, version }));
+  const items = entries.map(({ path, version, isMoved }) => ({ path, version, isMoved }));
   const done = ({ keptBy }: Outcome): string =>
     keptBy === undefined ? "permanently deleted" : `deleted here, but kept under a former name by ${keptBy}`;
   startJob({ call: "purge-files", items, doing: "Deleting", done });
