@@ -8,6 +8,7 @@ import { type BackupStatus, newestBackup, targetWords } from "../cluster/health/
 import { brokenLinks, lacksReplicas } from "../cluster/health/health.ts";
 import { isReplica } from "../cluster/map/map.ts";
 import { placeable } from "../cluster/map/standing.ts";
+import { currentQuorum } from "../cluster/quorum/quorum-in-force.ts";
 import { undoHints } from "./changes.ts";
 import { addition, moreCopies, moreMachines } from "./disk-advice.ts";
 import {
@@ -277,7 +278,7 @@ function exposed(
   const examples = bad.map(({ words }) => words);
   const full = fullOf(observations, live);
   const lacksShards = bad.some(({ exposure }) => exposure.fewShards.length > 0);
-  const { n, w, r } = observations.map.policy;
+  const { n, w, r } = currentQuorum(observations.map);
   // If a write needs every copy, room would not make a failure any less harmful.
   if (away.length === 0 && (full.length === 0 || w === n) && !lacksShards) {
     const { map } = observations;

@@ -49,6 +49,11 @@ test("once w=3 is in force, a recovery is the way on without a spare disk", () =
   expect([advice.includes("qdfs recover --accept-loss"), advice.includes(UNDO)]).toEqual([true, false]);
 });
 
+test("the quorum in force is blamed for an exposure, and not the one that is to end it", () => {
+  const findings = diagnose(observed({ nodes: 3, partitions: [single(NODES, 3, 1)] }));
+  expect(findings.find(({ kind }) => kind === "exposed")?.what).toContain("this quorum (n=3, w=3, r=1) does not tolerate");
+});
+
 test("a plan names what it would wait for, and nothing if it can finish", () => {
   const waits = (world: World) => obstaclesOf(mapOf({ nodes: 3, partitions: [MAJORITY], ...world }));
   expect(waits(READ_OPTIMIZED)).toEqual([]);

@@ -7,6 +7,7 @@ import { parseVersionedPath, typedName } from "../../../core/base/path.ts";
 import { formatCopies, formatCount, formatMany, formatSize, formatTime, isoTime } from "../../../core/base/units.ts";
 import { formatAuthor } from "../../../core/cluster/accounts.ts";
 import { withPlace } from "../../../core/cluster/membership/places.ts";
+import { currentQuorum } from "../../../core/cluster/quorum/quorum-in-force.ts";
 import { hasCustomerKey } from "../../../core/register/customer-key.ts";
 import { formatSafety, formatShards } from "../../../core/views/copies.ts";
 import { Kind, type Version } from "../../../core/wire/generated/messages.ts";
@@ -52,7 +53,8 @@ export class StatCommand extends ClientCommand {
 
 function safetyOf({ map }: Client, { replicas }: Stat, health: ChunkHealth): string {
   const [{ chunkCopies }, shards] = [health, shardsIn(health)];
-  const found = formatSafety({ copies: replicas, chunkCopies, shards }, Math.max(map.policy.w, map.policy.r));
+  const { w, r } = currentQuorum(map);
+  const found = formatSafety({ copies: replicas, chunkCopies, shards }, Math.max(w, r));
   if (shards !== null) return `${found}. ${formatShards(shards)}.`;
   return chunkCopies === null ? found : `${found}. Every part of its content has at least ${formatCopies(chunkCopies)}.`;
 }
