@@ -104,7 +104,7 @@ export class StripeInvariants {
       this.#count(step);
       this.#violations.check(held >= least, rule, () => `${disk.key} took the step ${step} with ${held} shards of ${chunk}`);
     };
-    if (before !== undefined && !isSameCode(before.stripe, stripe) && !before.hasCopy && !isWritersStripe(stripe)) {
+    if (before !== undefined && isRecoded(disk, before.stripe, stripe) && !before.hasCopy && !isWritersStripe(stripe)) {
       needs(stripe.k + stripe.m, "P78", "recode");
       this.#checkParity(disk, now);
       this.#checkHolders(disk, now);
@@ -237,4 +237,10 @@ export class StripeInvariants {
 /** The holders of the places that have this shard. */
 export function holdersOfShard(stripe: Stripe, shard: ShardName): readonly NodeNumber[] {
   return stripe.holders.filter((_, place) => shardName(chunkOfShard(shard), stripe, place) === shard);
+}
+
+/** P78: a stripe gets another code, or a narrow stripe that has lost a shard is replaced by another of the same width. */
+function isRecoded(disk: Disk, before: Stripe, now: Stripe): boolean {
+  const code = disk.store.diskState.map?.storage;
+  return !isSameCode(before, now) || (Boolean(code) && !isSameCode(before, code) && !hasSameShards(before, now));
 }
