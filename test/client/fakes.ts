@@ -94,6 +94,7 @@ export function testMap(changes: Partial<ClusterMap> = {}, configuration?: Confi
       keepForMs: 0,
       autoPurge: false,
       keepFreePercent: 0,
+      compress: false,
     },
     nodes: [testNode(1), testNode(2), testNode(3)],
     partitions: Array.from({ length: PARTITIONS }, () => everywhere),

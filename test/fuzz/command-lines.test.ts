@@ -132,7 +132,9 @@ function argumentsOf(verb: string): fc.Arbitrary<readonly string[]> {
     { weight: 3, arbitrary: positional.map((text) => [text]) },
     { weight: 1, arbitrary: fc.constant(verb === "server" ? [] : ["--"]) },
   );
-  return fc.array(part, { maxLength: 5 }).map((parts) => parts.flat());
+  const words = fc.array(part, { maxLength: 5 }).map((parts) => parts.flat());
+  // Without its argument, `login` would wait for the standard input, too.
+  return verb === "login" ? fc.tuple(fc.constantFrom("x", "127.0.0.1:7000"), words).map((both) => both.flat()) : words;
 }
 
 const anyVerb = fc.constantFrom(...VERBS.map(({ name }) => name));

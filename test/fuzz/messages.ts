@@ -157,7 +157,16 @@ const chunked = fc
   .map(({ upload, chunkCount, chunkSizeBytes }) => ({
     sizeBytes: chunkCount * chunkSizeBytes,
     checksum: "xxh3:0123456789abcdef",
-    extents: [{ upload, chunkSizeBytes, checksums: new Uint8Array(8 * chunkCount), first: 0, sizeBytes: 0 }],
+    extents: [
+      {
+        upload,
+        chunkSizeBytes,
+        checksums: new Uint8Array(8 * chunkCount),
+        first: 0,
+        sizeBytes: 0,
+        compressedSizes: new Uint8Array(),
+      },
+    ],
   }));
 
 const texts = fc.dictionary(anyText.map(wellFormed), anyText.map(wellFormed), { maxKeys: 3, noNullPrototype: true });
@@ -202,7 +211,9 @@ export const head: fc.Arbitrary<Head> = fc.record({
     maxLength: 4,
   }),
   forgotten: count,
-  older: fc.option(fc.record({ last: count, archived: fc.array(count, { maxLength: 4 }), storedBytes: count })),
+  older: fc.option(
+    fc.record({ last: count, archived: fc.array(count, { maxLength: 4 }), storedBytes: count, savedBytes: count }),
+  ),
   combined: fc.nat({ max: 10 }),
   leftOut: fc.constantFrom("", "all"),
   leases: fc.array(

@@ -23,6 +23,7 @@ import type { ObservedMap } from "../../core/cluster/health/health.ts";
 import { placeable } from "../../core/cluster/map/standing.ts";
 import { mayFail, superNodesOf } from "../../core/cluster/map/supernodes.ts";
 import { withStanding } from "../../core/cluster/membership/leave.ts";
+import { currentQuorum } from "../../core/cluster/quorum/quorum-in-force.ts";
 import { isOwnersQuorum } from "../../core/cluster/quorum/quorum-source.ts";
 import { formatQuorum, formatQuorumSpec, type QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
 import { isListed } from "../../core/doctor/launch.ts";
@@ -131,13 +132,13 @@ function numbersOf({ n, w, r, name }: QuorumSpec): QuorumSpec {
 }
 
 function formatQuorumChange(map: ObservedMap, quorum: QuorumSpec): string {
-  const [from, to] = [formatQuorum(map.policy), formatQuorum(quorum)];
+  const [from, to] = [formatQuorum(currentQuorum(map)), formatQuorum(quorum)];
   if (!isOwnersQuorum(map)) return from === to ? `the quorum stays ${from}` : `the quorum changes from ${from} to ${to}`;
   const usual = planProtection(placeable(map), { failures: automaticWish(map).failures }).quorum;
   const command = shellCommand`qdfs quorum set ${formatQuorumSpec(usual)}`;
   const advice =
     usual.n - usual.r > quorum.n - quorum.r ? `. If each DataNode has its own disk, more may fail after: ${command}` : "";
-  return `the quorum stays ${from}, because it was chosen${advice}`;
+  return `the quorum stays ${formatQuorum(map.policy)}, because it was chosen${advice}`;
 }
 
 /** A store with three copies has the number that its owner has started, and the doctor says whether more would help. */

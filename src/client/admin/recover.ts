@@ -9,6 +9,7 @@
 import { again } from "../../core/base/concurrency/retry.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
+import { shellCommand } from "../../core/base/shell.ts";
 import { andList } from "../../core/base/text.ts";
 import { hostOf } from "../../core/cluster/map/hosts.ts";
 import { hostOf as failureDomainOf } from "../../core/cluster/map/placement.ts";
@@ -200,6 +201,7 @@ export async function giveUpNodes({ client }: OperatorPorts, { lostNodes, quorum
 
 function formatNoNeed(map: Observations["map"]): string {
   const former = formerQuorum(map);
-  const undo = former ? `. \`qdfs quorum set ${formatQuorumSpec(former)}\` takes back the unfinished change of the quorum` : "";
+  const command = former && shellCommand`qdfs quorum set ${formatQuorumSpec(former)}`;
+  const undo = command ? `. \`${command}\` takes back the unfinished change of the quorum` : "";
   return `all files have a quorum. Use \`qdfs replace\` or \`qdfs remove --dead\` for what has failed${undo}`;
 }

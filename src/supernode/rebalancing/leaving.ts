@@ -20,6 +20,7 @@ import {
   withStanding,
 } from "../../core/cluster/membership/leave.ts";
 import { partitionsLosingWrites, withoutVacated, withVacated } from "../../core/cluster/membership/replacement.ts";
+import { currentQuorum } from "../../core/cluster/quorum/quorum-in-force.ts";
 import { REPLACE_AFTER_MS } from "../../core/limits.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { CatalogueTotals } from "../../core/supernode-ports.ts";
@@ -252,7 +253,7 @@ function refuseLoss(map: ClusterMap, nodes: readonly NodeNumber[], { losing, sha
 }
 
 function formatLoss(map: ClusterMap, nodes: readonly NodeNumber[], losing: number): string {
-  const { n, w, r } = map.policy;
+  const { n, w, r } = currentQuorum(map);
   const what = w <= n - r + 1 ? `with w=${w}, acknowledged writes` : `with r=${r}, writes that clients have read`;
   const others = Math.min(w, n - r + 1) > nodes.length ? " and other dead nodes" : "";
   return `${what} may be on ${andList(nodes.map(nodeName))}${others} alone. Writes to ${losing} of ${map.partitions.length} partitions that have not reached the other replicas would be lost. If you can, start what is down instead. Otherwise use --accept-loss to continue`;

@@ -288,7 +288,7 @@ test("the row on which a salvage would fall back still names the versions that r
   const store = open(join(temporary(), "node.db"));
   const puts = [1, 2, 3, 4].map((number) => putOf("/f", number, 10));
   const versions = puts.map(({ head }, at) => ({ ...headCodec.decode(head).current, version: at + 1 }));
-  const older = { last: 9, archived: [], storedBytes: 0 };
+  const older = { last: 9, archived: [], storedBytes: 0, savedBytes: 0 };
   for (const [at, put] of puts.entries()) {
     // The last write drops the first version.
     const history = versions.slice(at === 3 ? 1 : 0, at).toReversed();

@@ -57,7 +57,13 @@ class File {
         this.head = decide(this.head, mutate, { keepVersions, keepSinceMs: 0, nowMs: 0 }).head;
         return this.head.current;
       };
-      return { put, commit, putZeros: (sizeBytes) => put(ZEROS_INDEX, sizeBytes, () => {}), close: async () => {} };
+      return {
+        put,
+        commit,
+        putZeros: (sizeBytes) => put(ZEROS_INDEX, sizeBytes, () => {}),
+        noteContent() {},
+        close: async () => {},
+      };
     };
     this.policy = { chunkSizeBytes, inlineLimitBytes: 0, keepVersions };
     const client = { map: { policy: this.policy }, readChunk, chunkUpload };

@@ -31,6 +31,7 @@ function setUp(seed: number, spoolBytes: number) {
         if (isClosed) throw new QdfsError("INTERRUPTED", "closed");
       };
       const upload = {
+        noteContent() {},
         putZeros: (sizeBytes) => upload.put(ZEROS_INDEX, sizeBytes, (bytes) => bytes.fill(0)),
         put: async (index, sizeBytes, fill) => {
           const [chunk, bytes] = [chunkId(random.hex(16), index), new Uint8Array(sizeBytes).fill(0xee)];

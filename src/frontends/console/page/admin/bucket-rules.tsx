@@ -222,7 +222,9 @@ function formatDefault(origins: DefaultCors["origins"]): string {
 }
 
 export function CorsSetting({ name, mayChange }: BucketProps) {
-  const { origins = null } = useAnswer(name, () => ask<DefaultCors>("default-cors", { name })).answer ?? {};
+  const { answer } = useAnswer(name, () => ask<DefaultCors>("default-cors", { name }));
+  // Null means that the default is unknown, which the page then says.
+  const origins = answer === undefined ? null : answer.origins;
   const question = (_: Fields, isFirst: boolean): Question | undefined => {
     if (!isFirst || origins?.length === 0) return undefined;
     return {
