@@ -7,6 +7,7 @@ import type { Client } from "../../../client/client.ts";
 import type { FileVersion } from "../../../client/types.ts";
 import { sleep } from "../../../core/base/concurrency/sleep.ts";
 import { codeOf, ignoreFailure, messageOf } from "../../../core/base/errors.ts";
+import { ifFound } from "../../../core/base/if-found.ts";
 import { DAY_MS } from "../../../core/base/units.ts";
 import { BucketError } from "../../../core/bucket-settings/bucket-error.ts";
 import { exactnessAt, windowOf } from "../../../core/cluster/retention/window.ts";
@@ -161,11 +162,26 @@ class WindowCheck {
       const entries = this.#history.get(path) ?? [];
       const isDeletion = entries.at(-1)?.text !== undefined && this.#random.unit() < 0.2;
       const text = isDeletion ? undefined : `write ${count}`.padEnd(pick([0, 0, 0, 2_000], this.#random.unit()));
-      await (text === undefined ? client.remove(path) : client.put(path, Buffer.from(text)));
+      if (!(await this.#change(path, text))) continue;
       // Without --keep, the lifecycle rule may already have removed a deletion.
       const [current] = await keptVersions({ client }, path, { limit: 1 });
       entries.push({ atMs: current?.writtenAtMs ?? client.timeMs(), text });
       await this.#pause(between(this.#random, 20, 400));
+    }
+  }
+
+  /**
+   * Returns whether the change was made. A purge of many versions can push a slow change out of the file's records, so that its
+   * outcome is unknown. Nobody else writes this text, so the content tells.
+   */
+  async #change(path: string, text: string | undefined): Promise<boolean> {
+    try {
+      await (text === undefined ? this.#client.remove(path) : this.#client.put(path, Buffer.from(text)));
+      return true;
+    } catch (error) {
+      if (codeOf(error) !== "OUTCOME_UNKNOWN") throw error;
+      const read = await ifFound(this.#client.read(path));
+      return (read && Buffer.from(read.bytes).toString()) === text;
     }
   }
 
