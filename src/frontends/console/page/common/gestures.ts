@@ -10,8 +10,8 @@ const SETTLING = "data-settling";
 
 const CONTROLS = "button, a[href], summary, input:is([type=checkbox], [type=radio])";
 /**
- * Controls that only change what is shown or selected, so that people may click them as fast as they like. `data-repeatable` marks
- * a button that is meant to be clicked several times, such as the plus beside a number.
+ * Controls that only change what is shown or selected, so that people may click them as fast as they like. `data-repeatable`
+ * marks a button that is meant to be clicked several times, such as the plus beside a number.
  */
 const TOGGLES = "input, select, summary, th button, [aria-expanded], [aria-pressed], [data-repeatable]";
 
