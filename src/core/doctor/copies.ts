@@ -282,7 +282,8 @@ function exposed(
   // If a write needs every copy, room would not make a failure any less harmful.
   if (away.length === 0 && (full.length === 0 || w === n) && !lacksShards) {
     const { map } = observations;
-    if (w < n && r < n && map.partitions.some((one) => one.sets.length > 1 || lacksReplicas(map, one))) {
+    const willTolerate = Math.max(map.policy.w, map.policy.r) < map.policy.n;
+    if (willTolerate && map.partitions.some((one) => one.sets.length > 1 || lacksReplicas(map, one))) {
       const what = "some partitions are changing, and do not tolerate the loss of a DataNode meanwhile";
       return [finding("exposed", "note", what, { examples, fix: ["qdfs status   # shows their progress"] })];
     }
