@@ -6,6 +6,7 @@ import { EXCLUSIVE_FILES, filesOf, isSearched, PARTS, PERMITTED_SKIPS, TEST_FILE
 import { nextLimit } from "../../src/tools/long-tests/pool.ts";
 import { Results } from "../../src/tools/long-tests/results.ts";
 import { pendingFiles, report, runPending, type Suite } from "../../src/tools/long-tests/suite.ts";
+import { expectedMs, readTimings, updateTimings } from "../../src/tools/long-tests/timings.ts";
 import { ROOT } from "../../src/tools/repository.ts";
 import { run } from "../../src/tools/run-command.ts";
 import { LONG } from "../support/long.ts";
@@ -36,7 +37,7 @@ function suiteOf(sources: Record<string, string>, options: Partial<Suite> = {}) 
     checkout: new Checkout(root),
     results: new Results(join(root, "out/now")),
     jobs: 1,
-    guessedMs: () => 0,
+    expectedMs: () => 0,
     print: (line: string) => void lines.push(line),
     ...options,
   };
@@ -75,7 +76,7 @@ test("a killed run leaves no process, and the next run continues it without repe
   });
   const program = `import { runPending } from "./suite.ts"; import { Results } from "./results.ts";
     const suite = ${JSON.stringify(suite)}, results = new Results(suite.results.directory);
-    await runPending({ ...suite, results, checkout: { hasChanged() {} }, guessedMs: () => 0, print() {} });`;
+    await runPending({ ...suite, results, checkout: { hasChanged() {} }, expectedMs: () => 0, print() {} });`;
   await using runner = Bun.spawn([process.execPath, "-e", program], { cwd: join(ROOT, "src/tools/long-tests") });
   await until(() => existsSync(join(suite.root, "out.pid")));
   expect(report(suite)).toBe(false);
@@ -133,11 +134,23 @@ test("nothing is recorded after the sources have changed", async () => {
 });
 
 test("the files that failed on an earlier commit start first, and then the slowest", () => {
-  const suite = suiteOf({}, { files: ["quick", "new", "slow", "failed"], guessedMs: () => 5 });
+  const suite = suiteOf({}, { files: ["quick", "new", "slow", "failed"], expectedMs: () => 5 });
   const earlier = new Results(join(suite.root, "out/earlier"));
   for (const [file, durationMs] of Object.entries({ quick: 2, slow: 9, failed: 1 }))
     earlier.add({ file, durationMs, passed: 1, failures: file === "failed" ? ["a"] : [], permittedSkips: [] });
   expect(pendingFiles(suite)).toEqual(["failed", "slow", "new", "quick"]);
+});
+
+test("updated timings keep the times of files that failed or did not run, and a new file counts as the slowest", () => {
+  const path = join(newDir(), "timings.json");
+  writeFileSync(path, JSON.stringify({ deleted: 9, failed: 8, unchosen: 7, passed: 6 }));
+  const results = new Results(newDir());
+  results.add({ file: "passed", durationMs: 20_400, passed: 1, failures: [], permittedSkips: [] });
+  results.add({ file: "failed", durationMs: 100, passed: 0, failures: ["a"], permittedSkips: [] });
+  updateTimings(path, ["failed", "new", "passed", "unchosen"], results.byFile());
+  const timings = readTimings(path);
+  expect(JSON.stringify(timings)).toBe('{"passed":20,"failed":8,"unchosen":7}');
+  expect(expectedMs(timings, "new")).toBeGreaterThan(expectedMs(timings, "passed"));
 });
 
 test("an exclusive file runs once, and ends before another file starts", async () => {

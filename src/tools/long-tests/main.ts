@@ -6,9 +6,10 @@ import { HOUR_MS } from "../../core/base/units.ts";
 import { BINARY, ROOT } from "../repository.ts";
 import { TEST_ENGINE_ENV } from "../test-runner.ts";
 import { Checkout, shortHash } from "./checkout.ts";
-import { EXCLUSIVE_FILES, filesOf, GROUPS, guessedMs, isSearched, PARTS, PERMITTED_SKIPS, TEST_FILES } from "./plan.ts";
+import { EXCLUSIVE_FILES, filesOf, GROUPS, isSearched, PARTS, PERMITTED_SKIPS, TEST_FILES } from "./plan.ts";
 import { Results } from "./results.ts";
 import { pendingFiles, report, runPending, type Suite } from "./suite.ts";
+import { expectedMs, GATE_TIMINGS, readTimings, updateTimings } from "./timings.ts";
 
 type Kind = "release" | "search";
 
@@ -16,8 +17,8 @@ type Kind = "release" | "search";
 const LONG_ENV = { CI: "true", QDFS_BIN: BINARY, QDFS_LONG: "1", QDFS_CATCH_UP_COST: "50000,500", SHOW: "1" };
 /** These variables change what is tested, so a run with any of them has a record of its own. */
 const SETTING = /^(QDFS_.*|MIRROR_SEED|SEED)$/;
-const OPTIONS = { status: { type: "boolean" }, jobs: { type: "string" } } as const;
-const USAGE = `usage: npm run test:release|test:search|test:all -- [--status] [--jobs N] [PART|PATH]...
+const OPTIONS = { status: { type: "boolean" }, jobs: { type: "string" }, "update-timings": { type: "boolean" } } as const;
+const USAGE = `usage: npm run test:release|test:search|test:all -- [--status] [--jobs N] [--update-timings] [PART|PATH]...
 parts: ${Object.keys({ ...PARTS, ...GROUPS }).join(", ")}`;
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
@@ -46,7 +47,10 @@ const jobs = values.jobs === undefined ? undefined : Number(values.jobs);
 if (jobs !== undefined && !(Number.isInteger(jobs) && jobs > 0)) refuse("--jobs must be a positive whole number");
 for (const name of names) if (filesOf(name).length === 0) refuse(`${name} is neither a part nor a path with tests`);
 const chosen = names.length === 0 ? TEST_FILES : [...new Set(names.flatMap(filesOf))];
+if (values["update-timings"] && command !== "release") refuse("only test:release has --update-timings");
 const checkout = new Checkout(ROOT);
+const timingsPath = join(ROOT, GATE_TIMINGS);
+const timings = readTimings(timingsPath);
 
 function suiteOf(kind: Kind): Suite & { readonly title: string } {
   const env = { ...process.env, ...(kind === "search" ? searchEnv() : { QDFS_SEARCH: undefined, QDFS_SEED: undefined }) };
@@ -68,7 +72,7 @@ function suiteOf(kind: Kind): Suite & { readonly title: string } {
     results: new Results(join(ROOT, "build/tests", kind, record)),
     checkout,
     jobs,
-    guessedMs,
+    expectedMs: (file) => expectedMs(timings, file),
     print,
   };
 }
@@ -86,4 +90,5 @@ for (const suite of suites) {
 for (const suite of suites) {
   print(`\n${suite.title}`);
   if (!report(suite)) process.exitCode = 1;
+  if (values["update-timings"]) updateTimings(timingsPath, TEST_FILES, suite.results.byFile());
 }

@@ -1,9 +1,7 @@
 /** Which files the gate and the search run, and which tests they may skip. */
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { MINUTE_MS } from "../../core/base/units.ts";
 import { ROOT } from "../repository.ts";
-import { TIMINGS } from "../test-runner.ts";
 
 type Selection = (file: string) => boolean;
 
@@ -57,28 +55,6 @@ export function isSearched(testFile: string): boolean {
     }
   }
   return false;
-}
-
-const DEFAULT_RUN_MS: Readonly<Record<string, number>> = JSON.parse(read(TIMINGS)).files;
-const isAmongSlowest = under(
-  "install",
-  "cli/provisioning",
-  "e2e/bad-sectors",
-  "e2e/bad-year",
-  "e2e/volumes",
-  "frontends/s3/clients",
-  "frontends/s3/sdks",
-  "frontends/s3/applications",
-  "power",
-  "verify/sim",
-  "planted",
-);
-
-/** A guess at the duration of a file that has never run in this checkout. It only decides the order. */
-export function guessedMs(file: string): number {
-  const longTests = read(file).match(/\b(LONG|WITH_MACHINES|WITH_DISKS|canRun)\b/g)?.length ?? 0;
-  const eachMs = under("e2e", "host/minio")(file) ? MINUTE_MS / 2 : MINUTE_MS / 6;
-  return (DEFAULT_RUN_MS[file] ?? 0) + longTests * (isAmongSlowest(file) ? 5 * MINUTE_MS : eachMs);
 }
 
 /** These files run while no other file does. */

@@ -7,6 +7,7 @@ import type { FileResult, Results } from "./results.ts";
 import { type FileOptions, runFile } from "./run-file.ts";
 
 const LOG_LINES_SHOWN = 60;
+const SLOWEST_SHOWN = 20;
 
 export interface Suite extends FileOptions {
   readonly files: readonly string[];
@@ -15,17 +16,18 @@ export interface Suite extends FileOptions {
   readonly checkout: Checkout;
   readonly results: Results;
   readonly jobs: number | undefined;
-  guessedMs(file: string): number;
+  /** How long a file takes that has never run in this checkout. It only decides the order. */
+  expectedMs(file: string): number;
   print(line: string): void;
 }
 
 /** Files that failed in their last run come first, so that a bad fix shows early. The others follow, the slowest first. */
-export function pendingFiles({ files, results, guessedMs }: Suite): readonly string[] {
+export function pendingFiles({ files, results, expectedMs }: Suite): readonly string[] {
   const [done, earlier] = [results.byFile(), results.ofEarlierRuns()];
   const pending = files
     .filter((file) => !done.has(file))
     .map((file) => {
-      const { failures = [], durationMs = guessedMs(file) } = earlier.get(file) ?? {};
+      const { failures = [], durationMs = expectedMs(file) } = earlier.get(file) ?? {};
       return { file, failed: Math.sign(failures.length), durationMs };
     });
   return pending.sort((a, b) => b.failed - a.failed || b.durationMs - a.durationMs).map(({ file }) => file);
@@ -60,12 +62,14 @@ export async function runPending(suite: Suite): Promise<void> {
   if (hasChanged) print(`The run stopped, because the checkout is no longer ${checkout.name}.`);
 }
 
-/** Prints all recorded failures and skips. Returns whether every file has run and passed. */
+/** Prints the slowest files, and all recorded failures and skips. Returns whether every file has run and passed. */
 export function report(suite: Suite): boolean {
   const { files, results, checkout, print } = suite;
   const recorded = results.byFile();
   const done = files.flatMap((file) => recorded.get(file) ?? []);
   const missing = files.filter((file) => !recorded.has(file));
+  for (const { file, durationMs } of done.toSorted((a, b) => b.durationMs - a.durationMs).slice(0, SLOWEST_SHOWN))
+    print(`${String(Math.round(durationMs / 1_000)).padStart(5)} s  ${file}`);
   for (const { file, permittedSkips } of done) for (const skip of permittedSkips) print(`skipped ${file}: ${skip}`);
   for (const result of done) printFailures(result, suite);
   for (const file of missing) if (existsSync(results.logOf(file))) print(`started, but not finished: ${file}`);
