@@ -13,6 +13,8 @@ export async function installClients(from = import.meta.dir, args: readonly stri
   });
   const [directory, log] = await Promise.all([new Response(script.stdout).text(), new Response(script.stderr).text()]);
   if ((await script.exited) !== 0) throw new Error(`the S3 clients could not be installed: ${log.slice(-2_000)}`);
+  // uv installs no bytecode. Many containers set this variable, with which Python would compile a client anew at each start.
+  delete process.env.PYTHONDONTWRITEBYTECODE;
   process.env.PATH = `${directory.trim()}:${process.env.PATH}`;
   return directory.trim();
 }
