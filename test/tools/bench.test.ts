@@ -8,8 +8,8 @@ import { headlinesOf, requireLongRounds, scheduleOf } from "../../src/tools/benc
 import { applyLoad, putAndGet, valuesOf } from "../../src/tools/bench/load.ts";
 import { PERFORMANCE_PAGE } from "../../src/tools/bench/page.ts";
 import { partName } from "../../src/tools/bench/section.ts";
-import { SECTIONS } from "../../src/tools/bench/sections/index.ts";
-import { partOf, withPart } from "../../src/tools/markdown.ts";
+import { PUBLISHED, SECTIONS } from "../../src/tools/bench/sections/index.ts";
+import { emptyPart, partOf, withPart } from "../../src/tools/markdown.ts";
 import { ROOT } from "../../src/tools/repository.ts";
 
 const read = (file: string) => readFileSync(join(ROOT, file), "utf8");
@@ -37,7 +37,7 @@ test("the ratio is above 1 if qdfs has the higher rate or the shorter time", () 
   expect(figures.comparison("rates")).toContain("| row | 4 | 2 | 2.00 | 7; – |");
 });
 
-const HEADLINE = "put 4 KiB, 32 at a time";
+const HEADLINE = "put 4 KiB, 32 at a time, per second";
 
 /** The performance page after a run in which each round has given the rates of qdfs and MinIO. */
 function pageAfter(rounds: readonly (readonly [number, number])[], seconds: number): string {
@@ -58,12 +58,12 @@ const FIVE_ROUNDS = [
   [110, 100],
   [140, 100],
 ] as const;
-const quotedFrom = (page: string) => headlinesOf(page).filter((line) => line.startsWith("| one server: "));
+const quotedFrom = (page: string) => headlinesOf(page).filter((line) => line.startsWith(`| one disk: ${HEADLINE} |`));
 
 test("the README shows a ratio with one decimal, and its range over the rounds", () => {
   const page = pageAfter(FIVE_ROUNDS, 3);
   requireLongRounds(page, "container");
-  expect(quotedFrom(page)).toEqual([`| one server: ${HEADLINE} | 123 | 100 | 1.2 (0.8–1.5) |`]);
+  expect(quotedFrom(page)).toEqual([`| one disk: ${HEADLINE} | 123 | 100 | 1.2 (0.8–1.5) |`]);
 });
 
 test("a row of the README is refused with fewer than five rounds, or with rounds of less than three seconds", () => {
@@ -77,15 +77,27 @@ test("the README quotes the performance page", () => {
   expect(partOf(read("README.md"), partName("npm run bench"))).toEqual(headlinesOf(read(PERFORMANCE_PAGE)));
 });
 
-test("the README shows CPU times with a ratio above 1 if qdfs takes less, and never leaves one out", () => {
-  const withIdle = (...lines) => withPart(read(PERFORMANCE_PAGE), partName("idle"), lines);
-  const rows = ["| no client: qdfs | 0.2 | 1,000 |", "| no client: MinIO | 0.5 | 100 |"];
-  expect(headlinesOf(withIdle("|  | 1 disk | 4 disks |", ...rows)).filter((line) => line.startsWith("| idle server"))).toEqual([
-    "| idle server with 4 disks: % of a core | 1,000 | 100 | 0.1 |",
+test("the README ends with the worst rate, cost and idle cost, in whichever table they are", () => {
+  const part = (heading: string, name: string, ...lines: string[]): string =>
+    withPart(`## ${heading}\n\n${emptyPart(partName(name)).join("\n")}\n`, partName(name), lines);
+  const page = [
+    part(
+      "Disks",
+      "a",
+      "|  | qdfs | MinIO | ratio | CPU µs: qdfs; MinIO |",
+      "| --- | --- | --- | --- | --- |",
+      "| put, MiB/s | 900 | 1,000 | 0.90 | 8,000; 2,000 |",
+      "| get, per second | 5,000 | 100 | 50.00 | –; – |",
+    ),
+    "|  | qdfs | MinIO |\n| not measured, per second | 1 | 100 |",
+    part("Events", "b", "|  | qdfs | MinIO |", "| Kafka, events/s | 600 | 1,200 |", "| Kafka, ms | 10 | 3,000 |"),
+    part("An idle server", "c", "|  | qdfs | MinIO |", "| 1 disk, % | 0.2 | 0.1 |", "| 4 disks, % | 2 | 0.1 |"),
+  ].join("\n");
+  expect(headlinesOf(page).slice(2)).toEqual([
+    "| events: Kafka, events/s | 600 | 1,200 | 0.50 |",
+    "| disks: put, CPU µs per MiB | 8,000 | 2,000 | 0.25 |",
+    "| an idle server: 4 disks, % | 2 | 0.1 | 0.05 |",
   ]);
-  const ahead = ["|  | 4 disks |", "| no client: qdfs | 0.2 |", "| no client: MinIO | 0.5 |"];
-  expect(headlinesOf(withIdle(...ahead))).toContain("| idle server with 4 disks: % of a core | 0.2 | 0.5 | 2.5 |");
-  expect(() => headlinesOf(withIdle("|  | 1 disk | 5 disks |", ...rows))).toThrow('"4 disks"');
 });
 
 test("flags can lengthen the rows of the README, but shorten only the others", () => {
@@ -95,9 +107,11 @@ test("flags can lengthen the rows of the README, but shorten only the others", (
   expect(schedule(1, 0.5)("another row")).toEqual({ rounds: 1, seconds: 0.5 });
 });
 
-test("each section has a part of the manual, which names its command", () => {
-  for (const name of SECTIONS.keys())
-    expect(partOf(read(PERFORMANCE_PAGE), partName(name)).join(" ")).toContain(`npm run bench -- --only ${name}`);
+test("the performance page has the tables of the published sections, and names the others", () => {
+  const page = read(PERFORMANCE_PAGE);
+  expect([...page.matchAll(/^<!-- figures of (.+) -->/gm)].map(([, name]) => name)).toEqual([...PUBLISHED.keys()]);
+  for (const name of PUBLISHED.keys()) expect(partOf(page, partName(name)).join(" ")).toContain("Measured by `npm run bench");
+  for (const name of SECTIONS.keys().filter((one) => !PUBLISHED.has(one))) expect(page).toContain(`\`${name}\``);
 });
 
 test("a modelled disk charges for bytes, flushes and distant requests, once it has a kind", () => {
@@ -109,7 +123,6 @@ test("a modelled disk charges for bytes, flushes and distant requests, once it h
   expect(served.transfer("read", 1e9, 150_000)).toBe(9);
   expect(served.transfer("write", 0, 150_000)).toBe(3);
   expect(served.flush()).toBe(10);
-  expect([watched.flushes, watched.seeks]).toEqual([2, 2]);
 });
 
 test("a load with failed requests or wrong sizes gives no figure", async () => {

@@ -1,4 +1,4 @@
-/** Estimates how long S3 is down during a move. The speeds come from the benchmarks `migration` and `switch`. Pure. */
+/** Estimates how long S3 is down during a move. The speeds come from the benchmark `switch`. Pure. */
 import { formatMany, formatSize } from "../../core/base/units.ts";
 import { MIB } from "../../core/limits.ts";
 import { type Amount, formatEstimate } from "./progress.ts";

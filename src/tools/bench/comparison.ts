@@ -14,14 +14,19 @@ export interface Side extends Cluster {
   sentBytes?(): number;
 }
 
+/** Says how long a store keeps working after a load. Its CPU time in that period counts towards the load. */
+export type Settling = (side: Side, load: Load) => number;
+
 export class Comparison {
   readonly #dataDir: string;
   readonly #schedule: Schedule;
+  readonly #settleMsOf: Settling;
   readonly #rates = new Figures();
 
-  constructor(dataDir: string, schedule: Schedule) {
+  constructor(dataDir: string, schedule: Schedule, settleMsOf: Settling = () => 0) {
     this.#dataDir = dataDir;
     this.#schedule = schedule;
+    this.#settleMsOf = settleMsOf;
   }
 
   /** Warms both stores up, and then measures all rounds. `condition` begins the titles of the rows. */
@@ -45,15 +50,14 @@ export class Comparison {
     await flushFileSystem(this.#dataDir);
     const { seconds } = this.#schedule(row);
     const pids = side.pids();
-    const before = { serversMs: processorMs(pids), sentBytes: side.sentBytes?.() ?? 0, client: process.cpuUsage() };
+    const before = { serversMs: processorMs(pids), sentBytes: side.sentBytes?.() ?? 0 };
     const { count, perSec } = await applyLoad(side.client, load, 1000 * seconds);
-    const { user, system } = process.cpuUsage(before.client);
+    await Bun.sleep(this.#settleMsOf(side, load));
     this.#rates.note(row, side.name, unitsOf(load, perSec), seconds);
     const noteCost = (title: string, total: number): void => {
       this.#rates.cost(title).note(row, side.name, Math.max(0, Math.round(total / unitsOf(load, count))));
     };
-    noteCost("servers' CPU time, µs", 1000 * (processorMs(pids) - before.serversMs));
-    noteCost("client's CPU time, µs", user + system);
+    noteCost("CPU µs", 1000 * (processorMs(pids) - before.serversMs));
     if (side.sentBytes) noteCost("KiB between machines", (side.sentBytes() - before.sentBytes) / KIB);
   }
 }

@@ -19,11 +19,13 @@ export function inTurns<Item>(items: readonly Item[], round: number): readonly I
 }
 
 /** The first columns of a table that compares speeds. The README takes its rows from such tables. */
-export const COMPARED = ["qdfs", "MinIO", "speed ratio"] as const;
+export const COMPARED = ["qdfs", "MinIO", "ratio"] as const;
+/** Ends the title of a further column, whose cells have a cost of qdfs and one of MinIO. For a cost, less is better. */
+export const PAIRED = ": qdfs; MinIO";
 
 export type Rounds = Readonly<Record<"rounds" | "seconds", number>>;
 
-/** A ratio is shown with its range if it comes from at least these rounds. The README quotes no other ratios. */
+/** A ratio is shown with its range if it comes from at least these rounds. The README's fixed rows need them. */
 export const LONG_ROUNDS: Rounds = { rounds: 5, seconds: 3 };
 
 interface Sample {
@@ -62,17 +64,24 @@ export class Figures {
       row,
       ...this.#pair(row).map(formatFigure),
       this.#formatRatio(row, kind),
-      ...[...this.#costs.values()].map((figures) => figures.#pair(row).map(formatFigure).join("; ")),
+      ...this.#costsOf(row),
     ]);
-    return markdownTable(["", ...COMPARED, ...[...this.#costs.keys()].map((title) => `${title}: qdfs; MinIO`)], rows);
+    return markdownTable(["", ...COMPARED, ...this.#costTitles()], rows);
   }
 
   /** Shows only the further columns, each with the figures of qdfs and of MinIO. */
-  pairs(title: string): Block {
-    const costs = [...this.#costs.values()];
-    const names = [...new Set(costs.flatMap((figures) => figures.#all("row")))];
-    const rows = names.map((row) => [row, ...costs.map((figures) => figures.#pair(row).map(formatFigure).join("; "))]);
-    return markdownTable([`${title}: qdfs; MinIO`, ...this.#costs.keys()], rows);
+  pairs(): Block {
+    const names = new Set([...this.#costs.values()].flatMap((figures) => figures.#all("row")));
+    const rows = [...names].map((row) => [row, ...this.#costsOf(row)]);
+    return markdownTable(["", ...this.#costTitles()], rows);
+  }
+
+  #costTitles(): readonly string[] {
+    return [...this.#costs.keys()].map((title) => title + PAIRED);
+  }
+
+  #costsOf(row: string): readonly string[] {
+    return [...this.#costs.values()].map((figures) => figures.#pair(row).map(formatFigure).join("; "));
   }
 
   /** The ratio of the medians. Its range goes from the worst round to the best. */

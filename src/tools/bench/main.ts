@@ -9,7 +9,7 @@ import { captionOf, publish } from "./page.ts";
 import { executableOf } from "./programs.ts";
 import { inScratch } from "./scratch.ts";
 import { SETTINGS, type Section, type Setting, say } from "./section.ts";
-import { SECTIONS } from "./sections/index.ts";
+import { PUBLISHED, SECTIONS } from "./sections/index.ts";
 
 /** Marks a process that has been started in namespaces of its own. */
 const MOVED_ENV = "QDFS_BENCH_MOVED";
@@ -20,19 +20,25 @@ type Flags = Readonly<Partial<Record<Setting, string>> & Record<"quick" | "print
 const wordsOf = (settings: object): readonly string[] =>
   Object.entries(settings).flatMap(([name, value]) => [`--${name}`, String(value)]);
 
+const describe = (sections: readonly (readonly [string, Section])[]): string =>
+  sections.map(([name, { summary, defaults }]) => `  ${name.padEnd(11)} ${summary} (${wordsOf(defaults).join(" ")})`).join("\n");
+
 const USAGE = `npm run bench -- [--only SECTION,…] [--rounds N] [--seconds S] [--objects N] [--mib N] [--print] [--quick]
-Measures each section, prints its tables, and writes them into the manual and the README.
+Measures each section of the performance page, prints its tables, and writes them into that page and the README.
 It needs Linux, a quiet machine and 40 GB in build/. Programs that are not on the PATH are installed with micromamba.
   --only SECTION,…  measure only these sections, and leave the other tables as they are
-  --rounds N        the number of rounds, whose medians the tables show; the README's rows get at least ${LONG_ROUNDS.rounds}
-  --seconds S       the duration of each load in a round; the README's rows get at least ${LONG_ROUNDS.seconds}
+  --rounds N        the number of rounds, whose medians the tables show; the README's fixed rows get at least ${LONG_ROUNDS.rounds}
+  --seconds S       the duration of each load in a round; the README's fixed rows get at least ${LONG_ROUNDS.seconds}
   --objects N       the number of objects or files
-  --mib N           the MiB of data on the disk that is rebuilt, or in the objects that are stored
+  --mib N           the MiB of data in the objects that are stored
   --print           only print the tables
   --quick           use tiny sizes to see whether everything works, and only print the tables
 
 The sections and their defaults:
-${[...SECTIONS].map(([name, { summary, defaults }]) => `  ${name.padEnd(10)} ${summary} (${wordsOf(defaults).join(" ")})`).join("\n")}
+${describe([...PUBLISHED])}
+
+These run only with --only, and only print their tables:
+${describe([...SECTIONS].filter(([name]) => !PUBLISHED.has(name)))}
 `;
 
 function parseSetting(name: Setting, text: string): number {
@@ -62,7 +68,7 @@ async function measure(name: string, section: Section, flags: Flags): Promise<vo
     return [...(await section.measure(scratch, { ...settings, quick: flags.quick })), caption];
   });
   process.stdout.write(`${joinBlocks(blocks)}\n`);
-  if (!flags.quick && !flags.print) publish(name, blocks);
+  if (PUBLISHED.has(name) && !flags.quick && !flags.print) publish(name, blocks);
 }
 
 async function runInNamespaces(args: readonly string[]): Promise<void> {
@@ -82,7 +88,7 @@ async function main(): Promise<Exit> {
     process.stdout.write(USAGE);
     return Exit.DONE;
   }
-  const chosen = (flags.only?.split(",") ?? [...SECTIONS.keys()]).map((name) => {
+  const chosen = (flags.only?.split(",") ?? [...PUBLISHED.keys()]).map((name) => {
     const section = SECTIONS.get(name);
     if (section === undefined) throw new Error(`there is no section ${JSON.stringify(name)}\n${USAGE}`);
     return { name, section };

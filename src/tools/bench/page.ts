@@ -6,7 +6,7 @@ import { type Block, joinBlocks, withPart, wrap } from "../markdown.ts";
 import { BINARY, ROOT } from "../repository.ts";
 import { run } from "../run-command.ts";
 import { formatFigure } from "./figures.ts";
-import { hasHeadlines, headlinesOf, requireLongRounds } from "./headlines.ts";
+import { headlinesOf, requireLongRounds } from "./headlines.ts";
 import { describeMachine } from "./machine.ts";
 import { executableOf, versionOf } from "./programs.ts";
 import { partName, say } from "./section.ts";
@@ -29,10 +29,10 @@ export async function captionOf(command: string, programs: readonly Program[], d
     ${isUsual ? "" : `The machine had ${machine} that flushes in ${formatFigure(flushMs)} ms.`}`);
 }
 
-/** Replaces the tables of one section, and updates the README if it quotes them. */
+/** Replaces the tables of one section, and updates the rows that the README quotes. */
 export function publish(section: string, blocks: readonly Block[]): void {
   const text = rewrite(PERFORMANCE_PAGE, section, [joinBlocks(blocks).trimEnd()]);
-  if (hasHeadlines(section)) rewrite("README.md", "npm run bench", headlinesOf(text));
+  rewrite("README.md", "npm run bench", headlinesOf(text));
 }
 
 function rewrite(file: string, section: string, lines: Block): string {

@@ -36,15 +36,19 @@ export interface Trial {
   row(title: string, count: number, inFlight: number, work: (index: number) => Promise<unknown>): Promise<void>;
 }
 
+export interface Work {
+  readonly options?: ServerOptions;
+  run(trial: Trial): Promise<void>;
+}
+
 export async function compareWork(
   { setupOf, cleanup }: Scratch,
   { rounds, quick }: { readonly rounds: number; readonly quick: boolean },
-  works: readonly ((trial: Trial) => Promise<void>)[],
-  options: ServerOptions = {},
+  works: readonly Work[],
 ): Promise<Block> {
   const figures = new Figures();
   const executables = Object.entries({ qdfs: BINARY, MinIO: await executableOf(MINIO, say) });
-  for (const work of works)
+  for (const { run, options = {} } of works)
     for (let round = 0; round < rounds; round++)
       for (const [name, executable] of inTurns(executables, round)) {
         say(`round ${round + 1} of ${rounds} with ${name}`);
@@ -56,7 +60,7 @@ export async function compareWork(
           figures.cost("elapsed ms").note(`${title}, CPU ms`, name, (performance.now() - beganMs) / count);
           figures.note(`${title}, CPU ms`, name, ((await usedWhenQuietMs(server.pids)) - beforeMs) / count);
         };
-        await work({ ...server, row, many: (count) => Math.ceil(count / (quick ? QUICK_DIVISOR : 1)) });
+        await run({ ...server, row, many: (count) => Math.ceil(count / (quick ? QUICK_DIVISOR : 1)) });
       }
   return figures.comparison("times");
 }

@@ -31,7 +31,7 @@ test.each<[Partial<Figures>, string[]]>([
 
 test.if(LONG)("every worker that the manual lists is part of a scenario", async () => {
   const { SCENARIOS } = await import("./scenarios/all.ts");
-  const page = await Bun.file(join(ROOT, "docs/internals/background-work.md")).text();
+  const page = await Bun.file(join(ROOT, "docs/reference/background-work.md")).text();
   const listed = page.match(/^\| `[^|]+/gm).flatMap((cell) => cell.match(/[a-z-]+/g));
   const measured = SCENARIOS.flatMap(({ rows, includes = [] }) => [...rows, ...includes]);
   expect(listed).toContain("scrub");

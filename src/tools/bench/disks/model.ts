@@ -19,38 +19,29 @@ const KINDS: readonly DiskKind[] = [HARD_DISK, SLOWED_HARD_DISK];
 
 /** A request needs no seek if it begins within this distance of the end of the previous one. */
 const TRACK_BYTES = MIB;
-const Slot = { KIND: 0, FLUSHES: 1, SEEKS: 2 } as const;
-export const STATE_BYTES = Float64Array.BYTES_PER_ELEMENT * Object.keys(Slot).length;
+/** The state is the disk's number in KINDS, counted from 1. */
+export const STATE_BYTES = 1;
 
 export class DiskModel {
-  readonly #state: Float64Array;
+  readonly #state: Uint8Array;
   #position = 0;
 
   /** `state` begins as zeros. The benchmark shares it with the process that serves the disk. */
   constructor(state: Uint8Array) {
-    this.#state = new Float64Array(state.buffer);
+    this.#state = state;
   }
 
   /** While this is undefined, requests take no time. */
   get kind(): DiskKind | undefined {
-    return KINDS[(this.#state[Slot.KIND] ?? 0) - 1];
+    return KINDS[(this.#state[0] ?? 0) - 1];
   }
 
   set kind(kind: DiskKind | undefined) {
-    this.#state[Slot.KIND] = kind === undefined ? 0 : KINDS.indexOf(kind) + 1;
+    this.#state[0] = kind === undefined ? 0 : KINDS.indexOf(kind) + 1;
   }
 
-  get flushes(): number {
-    return this.#state[Slot.FLUSHES] ?? 0;
-  }
-
-  get seeks(): number {
-    return this.#state[Slot.SEEKS] ?? 0;
-  }
-
-  /** Counts a flush, and returns its duration in milliseconds. */
+  /** Returns the duration of a flush in milliseconds. */
   flush(): number {
-    this.#state[Slot.FLUSHES] = this.flushes + 1;
     return this.kind?.flushMs ?? 0;
   }
 
@@ -58,7 +49,6 @@ export class DiskModel {
   transfer(direction: "read" | "write", offset: number, sizeBytes: number): number {
     const seeks = Math.abs(offset - this.#position) > TRACK_BYTES ? 1 : 0;
     this.#position = offset + sizeBytes;
-    this.#state[Slot.SEEKS] = this.seeks + seeks;
     const { kind } = this;
     return kind === undefined ? 0 : seeks * kind.seekMs[direction] + (1000 * sizeBytes) / kind.bytesPerSec;
   }

@@ -20,8 +20,7 @@ import { type Machines, type ServerCommand, startMachines } from "../stores/thre
 const [SMALL, LARGE] = [putAndGet(4 * KIB, 32), putAndGet(32 * MIB, 3)];
 const LOADS = [putAndGet(4 * KIB, 1)[0], ...SMALL, ...putAndGet(MIB, 16), ...LARGE];
 const DEGRADED_LOADS = [...SMALL, LARGE[1]];
-/** Each of the three machines has two. */
-const DISKS = 6;
+const [DISKS, MACHINES] = [6, 3];
 /** The stores get this long to notice a failure. */
 const NOTICE_MS = 10_000;
 /** The stores get this long to finish their background work and come to rest. The idle cost is measured for as long. */
@@ -67,7 +66,7 @@ async function startClusters(
   const qdfs = {
     name: "qdfs",
     scheme,
-    flags: ["--cluster-secret-file", secret, ...defaultStorageFlags(DISKS)],
+    flags: ["--cluster-secret-file", secret, ...defaultStorageFlags(DISKS, MACHINES)],
     variables: ROOT_KEY,
   };
   const minio = { name: "MinIO", scheme, flags: [], variables: MINIO_VARIABLES };

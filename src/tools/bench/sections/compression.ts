@@ -1,14 +1,13 @@
-/** The space and the CPU time that compression takes, beside MinIO's, and what the setting costs content that does not shrink. */
-import { randomBytes, randomInt } from "node:crypto";
+/** The space and the CPU time that compression takes, beside MinIO's. */
+import { randomInt } from "node:crypto";
 import { readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { readLogFrames } from "../../../adapters/storage/sqlite/log-frames.ts";
 import { sumBy } from "../../../core/base/arithmetic.ts";
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
-import { formatRoundSize } from "../../../core/base/units.ts";
+import { formatMany, formatRoundSize } from "../../../core/base/units.ts";
 import { KIB, MIB } from "../../../core/limits.ts";
 import { freePort } from "../../free-port.ts";
-import type { Block } from "../../markdown.ts";
 import { BINARY } from "../../repository.ts";
 import { CONTENT_KINDS, type ContentKind, PHOTOS } from "../contents.ts";
 import { Daemon, freeAddress } from "../daemon.ts";
@@ -16,27 +15,20 @@ import { Figures, inTurns } from "../figures.ts";
 import { processorMs, withDescendants } from "../machine.ts";
 import { executableOf } from "../programs.ts";
 import { BUCKET, openS3, PREFIX, ROOT_KEY, type S3Client } from "../s3-client.ts";
-import type { Scratch } from "../scratch.ts";
 import { type Section, say } from "../section.ts";
 import type { Cluster, Setup } from "../store.ts";
 import { MINIO, startMinio, WITHOUT_SCANNER } from "../stores/minio.ts";
 import { startOneServer } from "../stores/qdfs.ts";
-import { defaultStorageFlags, directoryOf, PORT_OFFSETS } from "../stores/several-disks.ts";
+import { defaultStorageFlags, directoryOf, PORT_OFFSETS, THINNING_MS } from "../stores/several-disks.ts";
 
 const [SMALL_BYTES, RANGE_BYTES] = [60 * KIB, 16 * KIB];
 const SIZES = [16 * MIB, MIB, SMALL_BYTES];
 /** Objects are cut out of this much content, each at another offset. */
 const POOL_BYTES = 20 * MIB;
 const IN_FLIGHT = 4;
-/** With an erasure code, qdfs replaces the copies of small objects by shards a few seconds after their puts. */
-const THINNING_MS = 5_000;
-const TURNS = 12;
-const LAYOUTS = [
-  { title: "one disk", disks: 1, isEncrypted: false },
-  { title: "four disks", disks: 4, isEncrypted: false },
-  { title: "one disk, encrypted", disks: 1, isEncrypted: true },
-] as const;
-type Layout = (typeof LAYOUTS)[number];
+const DISK_COUNTS = [1, 4];
+/** These show the best and the worst case. The other kinds are only stored as large objects on one disk. */
+const MAIN_KINDS = ["logs", PHOTOS.name];
 type Server = Cluster<S3Client>;
 
 export const compression: Section<"rounds" | "seconds" | "mib"> = {
@@ -47,28 +39,25 @@ export const compression: Section<"rounds" | "seconds" | "mib"> = {
     const figures = new Figures();
     const minio = await executableOf(MINIO, say);
     const kinds = CONTENT_KINDS.slice(0, quick ? 1 : undefined).map((kind) => ({ ...kind, pool: kind.generate(POOL_BYTES) }));
-    const tables: Block[] = [];
-    for (const layout of LAYOUTS) {
+    for (const disks of DISK_COUNTS)
       for (let round = 0; round < rounds; round++)
         for (const store of inTurns(["qdfs", "MinIO"], round)) {
-          say(`round ${round + 1} of ${rounds}: ${store} on ${layout.title}`);
+          const layout = formatMany(disks, "disk");
+          say(`round ${round + 1} of ${rounds}: ${store} on ${layout}`);
           await using own = scratch.cleanup.use(new AsyncDisposableStack());
           const setup = scratch.setupOf(store, store === "qdfs" ? BINARY : minio, own);
           own.defer(() => rmSync(setup.dataDir, { recursive: true, force: true }));
-          const server = await start(store, setup, layout);
-          const settleMs = store === "qdfs" && layout.disks > 1 ? THINNING_MS : 0;
-          for await (const { row, values } of measureLoads(server, setup.dataDir, kinds, { mib, seconds, settleMs }))
-            noteAll(figures.cost(layout.title), row, store, values);
+          const server = await start(store, setup, disks);
+          const settleMs = store === "qdfs" && disks > 1 ? THINNING_MS : 0;
+          for await (const { row, values } of measureLoads(server, setup.dataDir, kinds, { disks, mib, seconds, settleMs }))
+            noteAll(figures, `${layout}, ${row}`, store, values);
         }
-      tables.push(figures.cost(layout.title).pairs(layout.title));
-    }
-    return [...tables, await measureSetting(scratch, seconds, quick ? 1 : TURNS)];
+    return [figures.pairs()];
   },
 };
 
-async function start(store: string, setup: Setup, { disks, isEncrypted }: Layout): Promise<Server> {
-  const key = { MINIO_KMS_SECRET_KEY: `bench:${randomBytes(32).toString("base64")}`, MINIO_KMS_AUTO_ENCRYPTION: "on" };
-  const variables = { MINIO_COMPRESSION_ENABLE: "on", MINIO_COMPRESSION_ALLOW_ENCRYPTION: "on", ...(isEncrypted && key) };
+async function start(store: string, setup: Setup, disks: number): Promise<Server> {
+  const variables = { MINIO_COMPRESSION_ENABLE: "on" };
   if (store !== "qdfs") return await startMinio(setup, disks, { ...WITHOUT_SCANNER, ...variables });
   if (disks === 1) return await startOneServer(setup, [], 0, { variables });
   const [address, port] = [await freeAddress(), await freePort(PORT_OFFSETS)];
@@ -86,7 +75,7 @@ async function* measureLoads(
   server: Server,
   dataDir: string,
   kinds: readonly (ContentKind & { readonly pool: Buffer })[],
-  { mib, seconds, settleMs }: Readonly<Record<"mib" | "seconds" | "settleMs", number>>,
+  { disks, mib, seconds, settleMs }: Readonly<Record<"disks" | "mib" | "seconds" | "settleMs", number>>,
 ): AsyncGenerator<{ readonly row: string; readonly values: Record<string, number> }> {
   // The first requests of a server also load and compile its code.
   for (const { pool } of kinds.slice(0, 1))
@@ -98,6 +87,7 @@ async function* measureLoads(
   await Bun.sleep(settleMs);
   for (const sizeBytes of SIZES)
     for (const { name, extension, pool } of kinds) {
+      if (!MAIN_KINDS.includes(name) && (disks > 1 || sizeBytes !== SIZES[0])) continue;
       const count = Math.ceil((mib * MIB) / sizeBytes);
       const load = { pool, extension, sizeBytes, count, seconds, settleMs: sizeBytes === SMALL_BYTES ? settleMs : 0 };
       yield { row: `${name}, ${formatRoundSize(sizeBytes)}`, values: await measureLoad(server, dataDir, load) };
@@ -132,27 +122,10 @@ async function measureLoad(server: Server, dataDir: string, load: Load): Promise
   });
   return {
     "space, %": (100 * grownBytes) / (count * sizeBytes),
-    "put, ms/MiB": (putMs * MIB) / (count * sizeBytes),
-    "get, ms/MiB": (getMs * MIB) / sizeBytes,
-    "range, ms": rangeMs,
+    "put, CPU ms/MiB": (putMs * MIB) / (count * sizeBytes),
+    "get, CPU ms/MiB": (getMs * MIB) / sizeBytes,
+    "range, CPU ms": rangeMs,
   };
-}
-
-/** Two servers take many short turns, because the difference is smaller than the drift of a machine. */
-async function measureSetting({ setupOf, cleanup }: Scratch, seconds: number, turns: number): Promise<Block> {
-  say("puts of photos with and without the setting");
-  const [figures, pool] = [new Figures(), PHOTOS.generate(POOL_BYTES)];
-  const servers: (readonly [string, Server])[] = [];
-  for (const flag of ["--compress", "--no-compress"])
-    servers.push([`\`${flag}\``, await startOneServer(setupOf(`qdfs${flag}`, BINARY, cleanup), [flag])]);
-  for (const sizeBytes of [16 * MIB, MIB])
-    for (let turn = 0; turn < turns; turn++)
-      for (const [column, server] of inTurns(servers, turn)) {
-        const put = (index: number) => server.client.put(`${sizeBytes}/${turn}/${index}`, cutOut(pool, sizeBytes));
-        const putMs = await cpuMsOfEach(server, seconds, put);
-        figures.note(`put of photos of ${formatRoundSize(sizeBytes)}, ms/MiB`, column, (putMs * MIB) / sizeBytes);
-      }
-  return figures.table();
 }
 
 /** A write-ahead log has a bounded size, so it counts only with the pages by which it will make its database grow. */

@@ -6,13 +6,7 @@ import type { Section } from "../section.ts";
 import { MINIO } from "../stores/minio.ts";
 import { startBoth } from "../stores/single-servers.ts";
 
-const LOADS = [
-  putAndGet(4 * KIB, 1),
-  putAndGet(4 * KIB, 32),
-  putAndGet(MIB, 16),
-  putAndGet(64 * MIB, 1),
-  putAndGet(64 * MIB, 2),
-].flat();
+const LOADS = [putAndGet(4 * KIB, 1), putAndGet(4 * KIB, 32), putAndGet(MIB, 16), putAndGet(64 * MIB, 2)].flat();
 
 export const container: Section<"rounds" | "seconds"> = {
   summary: "one server beside MinIO",

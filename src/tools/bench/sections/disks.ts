@@ -7,19 +7,7 @@ import { measureTime } from "../../show.ts";
 import { type DiskModel, HARD_DISK } from "../disks/model.ts";
 import { mountDisk } from "../disks/mount.ts";
 import { Figures, inTurns } from "../figures.ts";
-import {
-  applyLoad,
-  keyOf,
-  type Load,
-  type Objects,
-  objectsToRead,
-  prepare,
-  putAndGet,
-  putObjects,
-  titleOf,
-  unitsOf,
-  valuesOf,
-} from "../load.ts";
+import { applyLoad, type Load, type Objects, putAndGet, putObjects, titleOf, unitsOf, valuesOf } from "../load.ts";
 import { evictFromCache, flushFileSystem } from "../machine.ts";
 import { PREFIX } from "../s3-client.ts";
 import { type Section, say } from "../section.ts";
@@ -27,10 +15,7 @@ import { eventually } from "../store.ts";
 import { MINIO, WITHOUT_SCANNER } from "../stores/minio.ts";
 import { type SingleServer, startBoth } from "../stores/single-servers.ts";
 
-const [SMALL_PUT, SMALL_GET] = putAndGet(4 * KIB, 1);
-const putsOf = (sizeBytes: number, many: number): readonly Load[] =>
-  [1, many].map((inFlight) => ({ kind: "put", sizeBytes, inFlight }));
-const PUTS = [...putsOf(4 * KIB, 32), ...putsOf(100 * KIB, 32), ...putsOf(MIB, 16)];
+const PUTS = [putAndGet(4 * KIB, 1), putAndGet(4 * KIB, 32), putAndGet(100 * KIB, 32), putAndGet(MIB, 16)].map(([put]) => put);
 const PART_BYTES = 8 * MIB;
 /** The listing has one full page. */
 const LISTED_OBJECTS = 1000;
@@ -47,16 +32,12 @@ interface Server extends SingleServer {
   readonly disk: DiskModel;
 }
 
-interface Outcome {
-  readonly rate: number;
-  readonly requests: number;
-}
-
 interface Row {
   readonly title: string;
   /** Runs before each measurement, while the disk has no delays. */
   before?(server: Server): Promise<unknown>;
-  run(server: Server, durationMs: number): Promise<Outcome>;
+  /** Resolves with the rate. */
+  run(server: Server, durationMs: number): Promise<number>;
 }
 
 export const hdd: Section<"rounds" | "seconds"> = {
@@ -85,8 +66,8 @@ export const hdd: Section<"rounds" | "seconds"> = {
           for (const server of inTurns(servers, round)) await measureOnce(server, row, seconds, rates);
       }
     };
-    await measureRows([...LOAD_ROWS, ...largeRows((quick ? 16 : 128) * MIB), listingRow(listed)]);
-    await measureRows(coldRows(await fillCold(servers, quick)));
+    await measureRows([...PUT_ROWS, ...largeRows((quick ? 16 : 128) * MIB), listingRow(listed)]);
+    await measureRows([coldRow(await fillCold(servers, quick))]);
     return [rates.comparison("rates")];
   },
 };
@@ -95,17 +76,13 @@ async function measureOnce(server: Server, row: Row, seconds: number, rates: Fig
   const { name, path, disk } = server;
   await row.before?.(server);
   await flushFileSystem(path);
-  const { flushes, seeks } = disk;
   disk.kind = HARD_DISK;
-  const { rate, requests } = await row.run(server, 1000 * seconds);
+  const rate = await row.run(server, 1000 * seconds);
   disk.kind = undefined;
   rates.note(row.title, name, rate, seconds);
-  rates.cost("flushes").note(row.title, name, Math.round((100 * (disk.flushes - flushes)) / requests) / 100);
-  rates.cost("seeks").note(row.title, name, Math.round((10 * (disk.seeks - seeks)) / requests) / 10);
 }
 
 async function fill({ client }: Server, listed: number): Promise<void> {
-  await prepare(client, [SMALL_GET]);
   await forEachConcurrently(Array(listed).keys(), 16, async (index) => {
     await client.put(`listed/${Bun.hash(String(index))}`, valuesOf(4 * KIB).next());
   });
@@ -124,43 +101,20 @@ async function fillCold(servers: readonly Server[], quick: boolean): Promise<Obj
   return { ...objects, files: Math.floor(COLD_READ_SHARE * objects.files) };
 }
 
-async function apply({ client }: Server, load: Load, durationMs: number, chosen?: Objects): Promise<Outcome> {
-  const { perSec, count } = await applyLoad(client, load, durationMs, chosen);
-  return { rate: unitsOf(load, perSec), requests: count };
+async function apply({ client }: Server, load: Load, durationMs: number, chosen?: Objects): Promise<number> {
+  return unitsOf(load, (await applyLoad(client, load, durationMs, chosen)).perSec);
 }
 
-async function cacheSmallObjects({ client }: Server): Promise<void> {
-  const objects = objectsToRead(SMALL_GET.sizeBytes);
-  for (let index = 0; index < objects.files; index++) await client.download(keyOf(objects, index));
-}
+const PUT_ROWS = PUTS.map(
+  (load): Row => ({ title: titleOf(load), run: (server, durationMs) => apply(server, load, durationMs) }),
+);
 
-async function cachedGetsBeside(server: Server, load: Load, durationMs: number, chosen?: Objects): Promise<Outcome> {
-  const [gets] = await Promise.all([apply(server, SMALL_GET, durationMs), apply(server, load, durationMs, chosen)]);
-  return gets;
-}
-
-const LOAD_ROWS: readonly Row[] = [
-  ...PUTS.map((load): Row => ({ title: titleOf(load), run: (server, durationMs) => apply(server, load, durationMs) })),
-  {
-    title: "cached get 4 KiB beside one writer, per second",
-    before: cacheSmallObjects,
-    run: (server, durationMs) => cachedGetsBeside(server, SMALL_PUT, durationMs),
-  },
-];
-
-function coldRows(objects: Objects): readonly Row[] {
-  return [
-    {
-      title: `cold ${titleOf(COLD_GET)}`,
-      before: evict,
-      run: (server, durationMs) => apply(server, COLD_GET, COLD_STRETCH * durationMs, objects),
-    },
-    {
-      title: "cached get 4 KiB beside these cold gets, per second",
-      before: (server) => evict(server).then(() => cacheSmallObjects(server)),
-      run: (server, durationMs) => cachedGetsBeside(server, COLD_GET, COLD_STRETCH * durationMs, objects),
-    },
-  ];
+function coldRow(objects: Objects): Row {
+  return {
+    title: `cold ${titleOf(COLD_GET)}`,
+    before: evict,
+    run: (server, durationMs) => apply(server, COLD_GET, COLD_STRETCH * durationMs, objects),
+  };
 }
 
 function largeRows(sizeBytes: number): readonly Row[] {
@@ -202,13 +156,13 @@ function listingRow(objects: number): Row {
 }
 
 /** Sends one request after the other until the time has passed, and at least one. Each request counts as `units`. */
-async function repeat(units: number, durationMs: number, request: () => Promise<unknown>): Promise<Outcome> {
+async function repeat(units: number, durationMs: number, request: () => Promise<unknown>): Promise<number> {
   let [requests, totalMs] = [0, 0];
   do {
     totalMs += (await measureTime(request)).tookMs;
     requests += 1;
   } while (totalMs < durationMs);
-  return { rate: (1000 * units * requests) / totalMs, requests };
+  return (1000 * units * requests) / totalMs;
 }
 
 async function evict({ path }: Server): Promise<void> {

@@ -39,27 +39,13 @@ async function putsAndGets(
 ): Promise<void> {
   const [size, inFlight, values] = [formatRoundSize(sizeBytes), sizeBytes > 4 * MIB ? 2 : 8, valuesOf(sizeBytes)];
   const pathOf = (index: number): string => `${OBJECTS}${kind}-${sizeBytes}/${index % many(count)}`;
-  await row(`${kind}: put ${size}`, many(count), inFlight, async (index) => {
+  await row(`${kind}, put ${size}`, many(count), inFlight, async (index) => {
     const body = values.next();
     await client.send("PUT", pathOf(index), { body, headers });
     values.reuse(body);
   });
-  await row(`${kind}: get ${size}`, 2 * many(count), inFlight, (at) => client.send("GET", pathOf(at), { headers, ...discarded }));
+  await row(`${kind}, get ${size}`, 2 * many(count), inFlight, (at) => client.send("GET", pathOf(at), { headers, ...discarded }));
 }
-
-export const encrypted: Section<"rounds"> = {
-  ...COMMON,
-  summary: "the CPU time of an encrypted store beside MinIO",
-  async measure(scratch, settings) {
-    const variables = { MINIO_KMS_SECRET_KEY: `key:${randomBytes(32).toString("base64")}`, MINIO_KMS_AUTO_ENCRYPTION: "on" };
-    const work = async (trial: Trial): Promise<void> => {
-      await putsAndGets(trial, "encrypted", 200 * KIB, 400);
-      await putsAndGets(trial, "encrypted", MIB, 150);
-      await putsAndGets(trial, "encrypted", 32 * MIB, 6);
-    };
-    return [await compareWork(scratch, settings, [work], { variables })];
-  },
-};
 
 function keyHeaders(): Record<string, string> {
   const key = randomBytes(32);
@@ -67,23 +53,32 @@ function keyHeaders(): Record<string, string> {
   return { [CUSTOMER_ALGORITHM]: "AES256", [CUSTOMER_KEY]: key.toString("base64"), [`${CUSTOMER_KEY}-md5`]: md5 };
 }
 
-export const tls: Section<"rounds"> = {
+export const encryption: Section<"rounds"> = {
   ...COMMON,
-  summary: "the CPU time of TLS and SSE-C beside MinIO",
+  summary: "the CPU time of an encrypted store, of TLS and of SSE-C beside MinIO",
   async measure(scratch, settings) {
+    const variables = { MINIO_KMS_SECRET_KEY: `key:${randomBytes(32).toString("base64")}`, MINIO_KMS_AUTO_ENCRYPTION: "on" };
+    const atRest = async (trial: Trial): Promise<void> => {
+      await putsAndGets(trial, "encrypted", 200 * KIB, 400);
+      await putsAndGets(trial, "encrypted", 32 * MIB, 6);
+    };
     const caBundle = makeCertificate(join(scratch.data, "certificates"), ["127.0.0.1"]);
-    const work = async (trial: Trial): Promise<void> => {
+    const overTls = async (trial: Trial): Promise<void> => {
       await putsAndGets(trial, "TLS", 4 * MIB, 50);
       await putsAndGets(trial, "SSE-C", 32 * MIB, 6, keyHeaders());
     };
-    return [await compareWork(scratch, settings, [work], { caBundle })];
+    const works = [
+      { run: atRest, options: { variables } },
+      { run: overTls, options: { caBundle } },
+    ];
+    return [await compareWork(scratch, settings, works)];
   },
 };
 
 export const parts: Section<"rounds"> = {
   ...COMMON,
   summary: "the CPU time of multipart uploads and ranges beside MinIO",
-  measure: async (scratch, settings) => [await compareWork(scratch, settings, [uploads, ranges])],
+  measure: async (scratch, settings) => [await compareWork(scratch, settings, [{ run: uploads }, { run: ranges }])],
 };
 
 async function uploads({ client, row, many }: Trial): Promise<void> {
@@ -131,12 +126,12 @@ export const metadata: Section<"rounds"> = {
       await putAndWait();
       await row("a put until its webhook has arrived", many(50), 1, putAndWait);
     };
-    const versionsAndBuckets = (trial: Trial) => versions(trial).then(() => buckets(trial));
-    return [
-      await compareWork(scratch, settings, [versionsAndBuckets]),
+    const works = [
+      { run: (trial: Trial) => versions(trial).then(() => buckets(trial)) },
       // A server with a webhook regularly reads the settings of all buckets, which would count in the other rows.
-      await compareWork(scratch, settings, [webhook], { variables: webhookVariables(receiver.url.href) }),
+      { run: webhook, options: { variables: webhookVariables(receiver.url.href) } },
     ];
+    return [await compareWork(scratch, settings, works)];
   },
 };
 
@@ -189,7 +184,7 @@ export const expiry: Section<"rounds" | "objects"> = {
       await client.send("DELETE", `/${BUCKET}?lifecycle=`);
       if (!(await isEmpty())) throw new Error("objects are back without the rule, so they had not been deleted");
     };
-    return [await compareWork(scratch, settings, [work])];
+    return [await compareWork(scratch, settings, [{ run: work }])];
   },
 };
 
@@ -230,6 +225,6 @@ export const clients: Section<"rounds"> = {
         await waitUntil("the upload", 50, async () => (await etag()) !== before);
       });
     };
-    return [await compareWork(scratch, settings, [work])];
+    return [await compareWork(scratch, settings, [{ run: work }])];
   },
 };

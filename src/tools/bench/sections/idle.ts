@@ -1,5 +1,6 @@
 /** The CPU time of one server that is hardly used, beside MinIO. */
 import { mkdirSync } from "node:fs";
+import { formatMany } from "../../../core/base/units.ts";
 import { KIB } from "../../../core/limits.ts";
 import { freePort } from "../../free-port.ts";
 import { BINARY } from "../../repository.ts";
@@ -71,8 +72,8 @@ export const idle: Section = {
     say("all servers have their objects");
     const shares = await Promise.all(servers.map((server) => shareOf(server, quick ? TURN_MS / 100 : TURN_MS)));
     for (const [index, { name, disks, load }] of servers.entries())
-      figures.note(`${load.name}: ${name}`, disks === 1 ? "1 disk" : `${disks} disks`, shares[index] ?? Number.NaN);
-    return [figures.table()];
+      figures.note(`${formatMany(disks, "disk")}, ${load.name}, % of a core`, name, shares[index] ?? Number.NaN);
+    return [figures.comparison("times")];
   },
 };
 

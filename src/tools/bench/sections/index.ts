@@ -5,35 +5,32 @@ import { compression } from "./compression.ts";
 import { container } from "./container.ts";
 import { hdd } from "./disks.ts";
 import { events } from "./events.ts";
-import { clients, encrypted, expiry, metadata, parts, tls } from "./features.ts";
+import { clients, encryption, expiry, metadata, parts } from "./features.ts";
 import { idle } from "./idle.ts";
-import { fourDisks, layouts } from "./layouts.ts";
+import { layouts } from "./layouts.ts";
 import { memory } from "./memory.ts";
-import { migration } from "./migration.ts";
-import { rebuild, recopy } from "./rebuild.ts";
+import { rebuild } from "./rebuild.ts";
 import { switchOver } from "./switch.ts";
 
-export const SECTIONS: ReadonlyMap<string, Section> = new Map<string, Section>(
+/** The sections that have tables on the performance page, in the order of that page. */
+export const PUBLISHED: ReadonlyMap<string, Section> = new Map<string, Section>(
   Object.entries({
     container,
-    hdd,
+    layouts,
     cluster,
-    encrypted,
-    tls,
-    parts,
-    metadata,
+    hdd,
+    idle,
+    encryption,
     events,
     compression,
-    expiry,
-    clients,
-    layouts,
-    "four-disks": fourDisks,
-    idle,
-    recopy,
     rebuild,
-    memory,
-    migration,
     switch: switchOver,
     capacity,
   }),
 );
+
+/** The further sections are the only comparisons of their features with MinIO. They only print their tables. */
+export const SECTIONS: ReadonlyMap<string, Section> = new Map<string, Section>([
+  ...PUBLISHED,
+  ...Object.entries({ parts, metadata, expiry, clients, memory }),
+]);

@@ -21,8 +21,8 @@ import type { Scratch } from "../scratch.ts";
 import { type Section, say } from "../section.ts";
 import type { Setup } from "../store.ts";
 import { MINIO } from "../stores/minio.ts";
+import { fill, keyOf, type Load, listDrives, requireAllObjects, startSource } from "../stores/minio-source.ts";
 import { PORT_OFFSETS } from "../stores/several-disks.ts";
-import { fill, keyOf, type Load, listDrives, requireAllObjects, startSource } from "./migration.ts";
 
 const POLL_MS = 50;
 const POLLS_PER_MEMORY_SAMPLE = 20;
@@ -101,8 +101,6 @@ class Site {
     const setup = this.#scratch.setupOf("moved", BINARY, cleanup);
     const log = (): string => readFileSync(join(setup.logDir, "server.log"), "utf8");
     const args = ["server", "--no-console", "--port", String(this.#port), ...flags, ...listDrives(this.#source, this.#load)];
-    // Small objects take more space than in MinIO, which has to be accepted by naming the default.
-    if (this.#load.driveCount > 1) args.push("--quorum", "majority,n=3");
     const beganMs = performance.now();
     const { pid } = new Daemon(setup, "server", args, ROOT_KEY);
     let peakMib = 0;
@@ -140,7 +138,7 @@ function rowOf({ count, sizeBytes, driveCount }: Load): string {
 
 export const switchOver: Section<"rounds" | "objects" | "mib"> = {
   summary: "the downtime of a move from MinIO, with and without --prepare",
-  defaults: { rounds: 1, objects: 50_000, mib: 4096 },
+  defaults: { rounds: 1, objects: 10_000, mib: 2048 },
   programs: [MINIO],
   async measure(scratch, { rounds, objects, mib }) {
     const figures = new Figures();
@@ -148,7 +146,8 @@ export const switchOver: Section<"rounds" | "objects" | "mib"> = {
       for (const driveCount of [1, 4] as const) {
         const large = { driveCount, count: Math.ceil(mib / 8), sizeBytes: 8 * MIB };
         const empty = await measureLoad(scratch, { ...large, count: 0 });
-        for (const load of driveCount === 1 ? [large, { driveCount, count: objects, sizeBytes: 200 * KIB }] : [large]) {
+        const small = { driveCount, count: objects, sizeBytes: (driveCount === 1 ? 200 : 1) * KIB };
+        for (const load of [large, small]) {
           const runs = await measureLoad(scratch, load);
           const beyondMs = (kind: keyof typeof runs): number => Math.max(0, runs[kind].elapsedMs - empty[kind].elapsedMs);
           const all = { versions: load.count, sizeBytes: load.count * load.sizeBytes };
@@ -159,10 +158,8 @@ export const switchOver: Section<"rounds" | "objects" | "mib"> = {
           figures.note(row, "empty start, s", empty.unprepared.elapsedMs / 1000);
           figures.note(row, "unprepared, s", beyondMs("unprepared") / 1000);
           figures.note(row, "prepared, s", beyondMs("prepared") / 1000);
-          figures.note(row, "time ratio", beyondMs("prepared") / Math.max(POLL_MS, beyondMs("unprepared")));
           figures.note(row, "`--prepare`, s", runs.preparation.elapsedMs / 1000);
-          figures.note(row, "memory unprepared, MiB", runs.unprepared.peakMib);
-          figures.note(row, "memory prepared, MiB", Math.max(runs.preparation.peakMib, runs.prepared.peakMib));
+          figures.note(row, "memory, MiB", Math.max(...Object.values(runs).map((run) => run.peakMib)));
         }
       }
     return [figures.table()];

@@ -24,6 +24,8 @@ const REPLACE_MS = 60 * 60_000;
 /** Besides its first port, a server uses those of the SuperNode's HTTP, the machine, up to twelve DataNodes, and their HTTP. */
 export const PORT_OFFSETS = [80, 100, ...Array.from({ length: 12 }, (_, index) => [101 + index, 181 + index]).flat()];
 const COMMAND_POLL_MS = 1000;
+/** With an erasure code, qdfs replaces the copies of small objects by shards within this time after their puts. */
+export const THINNING_MS = 8_000;
 
 /** Undefined stands for whole copies. */
 export type Code = Readonly<Record<"k" | "m", number>> | undefined;
@@ -32,7 +34,6 @@ interface Server {
   readonly daemon: Daemon;
   readonly client: S3Client;
   readonly disks: readonly DiskModel[];
-  readonly lastDisk: DiskModel;
   /** The space that data takes on the last disk. */
   storedBytes(): number;
   /** Empties the last disk of the stopped server, drops the others from the page cache, and starts the server. */
@@ -47,11 +48,13 @@ export interface ServerWithDisks extends Server {
   replace?(): Promise<void>;
 }
 
-/** It has no more disks than its layout needs, so a new disk receives everything that the lost one held. */
+/**
+ * `code` must be the default for k+m disks, and three disks get copies. There is no spare, so a new disk receives everything that
+ * the lost one held.
+ */
 export async function startQdfsWithDisks({ setupOf, cleanup }: Scratch, code: Code): Promise<ServerWithDisks> {
   const [setup, port] = [setupOf("qdfs", BINARY, cleanup), await freePort(PORT_OFFSETS)];
-  const storage = code ? ["--storage", `${code.k}+${code.m}`, "--drop-copies-after", "1s", "--accept-risk"] : [];
-  const server = await start(setup, code ? code.k + code.m : 3, ["--no-console", "--port", String(port), ...storage], ROOT_KEY);
+  const server = await start(setup, code ? code.k + code.m : 3, ["--no-console", "--port", String(port)], ROOT_KEY);
   const command = (...args: readonly string[]): Promise<string> => askServer(setup, ...args);
   let lost = "";
   return {
@@ -96,8 +99,7 @@ async function start(setup: Setup, count: number, flags: readonly string[], vari
     disks.push(await mountDisk(path, setup.cleanup));
     empty(path);
   }
-  const [lastPath, lastDisk] = [directoryOf(setup, count), disks.at(-1)];
-  assert(lastDisk !== undefined, "a server has a disk");
+  const lastPath = directoryOf(setup, count);
   const address = await freeAddress();
   const daemon = new Daemon(setup, "server", ["server", "--address", address, ...flags, ...paths], variables);
   const client = await openS3(address);
@@ -111,12 +113,14 @@ async function start(setup: Setup, count: number, flags: readonly string[], vari
     await daemon.restart();
     await eventually(() => client.download(FIRST_KEY));
   };
-  return { daemon, client, disks, lastDisk, storedBytes: () => storedBytesOn(lastPath), startWithEmptyDisk };
+  return { daemon, client, disks, storedBytes: () => storedBytesOn(lastPath), startWithEmptyDisk };
 }
 
 /** The layout that a start without flags chooses for so many disks. Directories of one file system would keep three copies. */
-export function defaultStorageFlags(disks: number): readonly string[] {
-  const { codes, quorum } = planProtection(Array.from({ length: disks }, () => ({ hostId: "own" })));
+export function defaultStorageFlags(disks: number, machines = 1): readonly string[] {
+  const { codes, quorum } = planProtection(
+    Array.from({ length: disks }, (_, index) => ({ hostId: `machine-${index % machines}` })),
+  );
   return codes[0] ? ["--storage", formatCode(codes[0]), "--quorum", formatQuorumSpec(quorum)] : [];
 }
 
