@@ -1,6 +1,5 @@
 /**
  * Follows docs/operations/kubernetes.md with one release, so each test goes on from the one before. Needs root on Debian, on x64.
- * QDFS_RELEASE=DIR takes the image of an existing release instead of building one.
  */
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
@@ -11,13 +10,14 @@ import { Exit } from "../../src/core/base/errors.ts";
 import { VERSION } from "../../src/core/base/version.ts";
 import { ROOT } from "../../src/tools/repository.ts";
 import { LONG } from "../support/long.ts";
-import { RELEASE_0_10_0, releaseOf } from "../support/old-release.ts";
+import { RELEASE_0_11_0, releaseOf } from "../support/old-release.ts";
 import { Network, unpackImage } from "./containers.ts";
 import { ControlPlane } from "./control-plane.ts";
 import { deletePods } from "./delete-pods.ts";
-import { deriveRootfs, imageArchive } from "./image-archive.ts";
+import { deriveRootfs } from "./older-image.ts";
 import { decoded, type Image, PodRunner } from "./pod-runner.ts";
 import { RecordedLoad } from "./recorded-load.ts";
+import { imageArchive } from "./release-files.ts";
 import { type Bucket, block, eventually, getObjects, putObjects, RunningProcess } from "./shell.ts";
 
 const BASE = "/api/v1/namespaces/storage";
@@ -297,7 +297,7 @@ describe.if(LONG)("the Helm chart", () => {
 
     beforeAll(async () => {
       scratch = realpathSync(mkdtempSync(join(tmpdir(), "qdfs-helm-")));
-      image = unpackImage(await imageArchive(directory()), directory());
+      image = unpackImage(await imageArchive(), directory());
       network = new Network(PODS_MAX);
       plane = new ControlPlane(directory(), network, tools);
       await plane.start();
@@ -617,10 +617,10 @@ describe.if(LONG)("the Helm chart", () => {
       await eventually(async () => expect((await secret("gateway")).token).toStartWith("qdfs1-"));
     });
 
-    step("an upgrade from 0.10.0 finishes by itself under load, with a linearizable history and the same secrets", async () => {
-      const { commit } = RELEASE_0_10_0;
+    step("an upgrade from 0.11.0 finishes by itself under load, with a linearizable history and the same secrets", async () => {
+      const { commit } = RELEASE_0_11_0;
       const rootfs = deriveRootfs(image.rootfs, { commit, executable: releaseOf(commit) }, directory());
-      runner.images.set("0.10.0", { ...image, rootfs });
+      runner.images.set("0.11.0", { ...image, rootfs });
       const oldChart = join(directory(), "chart.tgz");
       await plane.run(`git archive --prefix=qdfs/ -o ${oldChart} ${commit}:deploy/helm`);
       await plane.run(`${guide("uninstall").trim()} --ignore-not-found\n${guide("purge")}`);
@@ -628,7 +628,7 @@ describe.if(LONG)("the Helm chart", () => {
       // Here no DNS server caches anything.
       await plane.run(`${guide("install").trim().replace("deploy/helm", oldChart)} --set datanode.readyAfterSeconds=10`);
       const versions = async () => (await status()).nodes.map(({ version }) => version.split(" ")[0]);
-      expect(await versions()).toEqual(Array(3).fill("0.10.0"));
+      expect(await versions()).toEqual(Array(3).fill("0.11.0"));
       const lasting = async () => (await Promise.all(["admin", "recovery", "gateway", "s3"].map(secret))).map(Object.values);
       const before = await lasting();
 

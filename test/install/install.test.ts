@@ -1,7 +1,6 @@
 /**
  * Goes each way of docs/start/install.md, outside the checkout, and ends each with a put and a get of real files. Needs root on
- * Debian, on x64. QDFS_RELEASE=DIR tests the files of an existing release instead of making one. The installs with npm
- * are in npm.test.ts.
+ * Debian, on x64. The installs with npm are in npm.test.ts.
  */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import {
@@ -28,24 +27,22 @@ import { ROOT } from "../../src/tools/repository.ts";
 import { run } from "../../src/tools/run-command.ts";
 import { MinioWriter } from "../host/minio/writer.ts";
 import { LONG } from "../support/long.ts";
-import { RELEASE_0_10_0, releaseOf } from "../support/old-release.ts";
+import { RELEASE_0_11_0, releaseOf } from "../support/old-release.ts";
 import { chunkRoutes } from "./chunk-routes.ts";
 import { Container, type ContainerOptions, Network, unpackImage } from "./containers.ts";
 import { DockerEngine } from "./docker.ts";
 import { PODMAN_UID, RootlessPodman } from "./podman.ts";
 import { RecordedLoad } from "./recorded-load.ts";
+import { imageArchive, release } from "./release-files.ts";
 import { bash, block, eventually, get, getObjects, put, putObject, putObjects, RunningProcess } from "./shell.ts";
 import { commitSources, expectCommandWorks, KEY, User } from "./user.ts";
 
 const guide = (name: string) => block("docs/start/install.md", name);
-const reference = (name: string) => block("docs/start/install.md", name);
 const cluster = (name: string) => block("docs/operations/gateways.md", name);
 const runbook = (name: string) => block("docs/operations/runbooks.md", name);
 const KEY_VARIABLES = { MINIO_ROOT_USER: KEY.accessKey, MINIO_ROOT_PASSWORD: KEY.secretKey };
 
 let scratch: string;
-let sources: string;
-let commit: string;
 let tools: string;
 
 /** For what is slow to make, and is needed by several tests. */
@@ -68,14 +65,6 @@ function variable(text: string, name: string): string {
   return value;
 }
 
-const release = once(async () => {
-  if (process.env.QDFS_RELEASE !== undefined) return realpathSync(process.env.QDFS_RELEASE);
-  const clone = join(scratch, "clone");
-  run(["git", "clone", "--quiet", sources, clone]);
-  await new RunningProcess(bash(reference("release")), { cwd: clone }).ok();
-  return join(clone, "dist");
-});
-
 /** The root file system of a server with Debian and systemd. It is kept with the tools, for the next run. */
 const debian = once(async () => {
   const packages = ["systemd-sysv", "git", "curl", "zsh", "libatomic1"]; // Node.js needs the last one.
@@ -91,8 +80,6 @@ describe.if(LONG)("installation", () => {
   beforeAll(async () => {
     tools = (await new RunningProcess(["bash", join(import.meta.dir, "tools.sh")]).ok()).trim();
     scratch = realpathSync(mkdtempSync(join(tmpdir(), "qdfs-install-")));
-    sources = directory();
-    commit = commitSources(sources);
   });
   afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
@@ -269,17 +256,17 @@ describe.if(LONG)("installation", () => {
       await eventually(() => network.run(getObjects(bucketAt(3))));
     });
 
-    test("upgrades a cluster of 0.10.0 under load, one server after the other, with nothing but the package", async () => {
+    test("upgrades a cluster of 0.11.0 under load, one server after the other, with nothing but the package", async () => {
       using network = new Network(3);
       await using first = await boot(network, 1, await freshRoot());
       await using second = await boot(network, 2, await freshRoot());
       await using third = await boot(network, 3, await freshRoot());
       const servers = [first, second, third];
       const old = join(directory(), "old");
-      const { commit } = RELEASE_0_10_0;
+      const { commit } = RELEASE_0_11_0;
       const repack = `dpkg-deb -R ${await release()}/qdfs_${VERSION}_amd64.deb ${old}; cp ${releaseOf(commit)} ${old}/usr/bin/qdfs
         for script in postinst prerm postrm; do git show ${commit}:deploy/debian/$script > ${old}/DEBIAN/$script; done
-        sed -i 's/^Version: .*/Version: 0.10.0/' ${old}/DEBIAN/control; dpkg-deb -Znone -b ${old} ${old}.deb`;
+        sed -i 's/^Version: .*/Version: 0.11.0/' ${old}/DEBIAN/control; dpkg-deb -Znone -b ${old} ${old}.deb`;
       await new RunningProcess(bash(repack), { cwd: ROOT }).ok();
       const secret = run([releaseOf(commit), "secret"]).trim();
       for (const server of servers) {
@@ -367,7 +354,7 @@ describe.if(LONG)("installation", () => {
 
   describe("the image", () => {
     const unpack = (archive: string) => unpackImage(archive, directory());
-    const image = once(async () => unpack(join(await release(), `qdfs-${VERSION}-linux-x64.oci.tar`)));
+    const image = once(async () => unpack(await imageArchive()));
 
     interface Service extends Partial<ContainerOptions> {
       readonly entrypoint?: readonly string[];
@@ -428,7 +415,7 @@ describe.if(LONG)("installation", () => {
     }
 
     test("runs the service of deploy/compose.yaml, and answers MinIO's health checks", async () => {
-      const compose = [join(tools, "docker-compose"), "-f", join(sources, "deploy/compose.yaml"), "config", "--format=json"];
+      const compose = [join(tools, "docker-compose"), "-f", join(ROOT, "deploy/compose.yaml"), "config", "--format=json"];
       const { minio } = JSON.parse(await new RunningProcess(compose, { env: KEY_VARIABLES }).ok()).services;
       expect(minio.image).toBe(`qdfs:${VERSION}`);
       expect(existsSync(join(minio.build.context, minio.build.dockerfile))).toBe(true);
@@ -456,7 +443,7 @@ describe.if(LONG)("installation", () => {
 
     async function loadImage(docker: DockerEngine): Promise<void> {
       await docker.ready();
-      await docker.run(`docker load --input ${join(await release(), `qdfs-${VERSION}-linux-x64.oci.tar`)}`);
+      await docker.run(`docker load --input ${await imageArchive()}`);
     }
 
     test("has its buckets, restricted users and lifecycle rule when `docker compose up` returns", async () => {
@@ -531,7 +518,7 @@ describe.if(LONG)("installation", () => {
 
     test("runs the three services of deploy/compose-cluster.yaml, of which one may fail", async () => {
       const secret = run([join((await image()).rootfs, "usr/local/bin/qdfs"), "secret"]).trim();
-      const file = join(sources, "deploy/compose-cluster.yaml");
+      const file = join(ROOT, "deploy/compose-cluster.yaml");
       const compose = [join(tools, "docker-compose"), "-f", file, "config", "--format=json"];
       const { services } = JSON.parse(
         await new RunningProcess(compose, { env: { ...KEY_VARIABLES, QDFS_CLUSTER_SECRET: secret } }).ok(),
@@ -732,11 +719,10 @@ describe.if(LONG)("installation", () => {
       const store = new ImageStore(directory());
       store.import(node, "localhost/node");
       store.import(await debian(), "localhost/debian");
-      const values = [
-        "BUILD_IMAGE=localhost/node",
-        "BASE_IMAGE=localhost/debian",
-        `QDFS_QUICK_BUILD=${process.env.QDFS_QUICK_BUILD}`,
-      ];
+      // The build is a quick one, because npm.test.ts runs the same script with machine code, also without other compilers.
+      const values = ["BUILD_IMAGE=localhost/node", "BASE_IMAGE=localhost/debian", "QDFS_QUICK_BUILD=1"];
+      const sources = directory();
+      const commit = commitSources(sources);
       const archive = join(directory(), "image.tar");
       store.build(
         sources,

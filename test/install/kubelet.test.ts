@@ -12,7 +12,8 @@ import { ROOT } from "../../src/tools/repository.ts";
 import { LONG } from "../support/long.ts";
 import { RELEASE_0_7_0, releaseOf } from "../support/old-release.ts";
 import { deletePods } from "./delete-pods.ts";
-import { deriveImage, imageArchive } from "./image-archive.ts";
+import { deriveImage } from "./older-image.ts";
+import { imageArchive } from "./release-files.ts";
 import { type Bucket, bash, block, eventually, getObject, putObject, putObjects, RunningProcess } from "./shell.ts";
 
 const SCRIPT = join(import.meta.dir, "kubernetes-node.sh");
@@ -112,7 +113,7 @@ describe.if(LONG && hasCgroupV1)("the chart under a real kubelet", () => {
     scratch = mkdtempSync(join(tmpdir(), "qdfs-kubelet-"));
     await new RunningProcess(["bash", SCRIPT, "install"]).ok();
     const { commit } = RELEASE_0_7_0;
-    const [image, oldImage] = [await imageArchive(scratch), join(scratch, "old-image.tar")];
+    const [image, oldImage] = [await imageArchive(), join(scratch, "old-image.tar")];
     deriveImage(image, { version: "0.7.0", commit, executable: releaseOf(commit) }, oldImage);
     oldChart = join(scratch, "old-chart.tgz");
     await new RunningProcess(["git", "archive", "--prefix=qdfs/", "-o", oldChart, `${commit}:deploy/helm`], { cwd: ROOT }).ok();

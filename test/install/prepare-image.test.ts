@@ -1,7 +1,6 @@
 /**
  * Prepares a migration in the image, as its usual user, while a real MinIO serves the volume as root.
  * Needs root on Debian, on x64.
- * QDFS_RELEASE=DIR takes the image of an existing release instead of building one.
  */
 import { expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
@@ -16,7 +15,7 @@ import { LONG } from "../support/long.ts";
 import { ROOT_KEY } from "../support/qdfs-server.ts";
 import { S3Caller } from "../support/s3-caller.ts";
 import { Container, Network, unpackImage } from "./containers.ts";
-import { imageArchive } from "./image-archive.ts";
+import { imageArchive } from "./release-files.ts";
 import { bash, RunningProcess } from "./shell.ts";
 
 const { accessKey, secretKey } = ROOT_KEY;
@@ -27,7 +26,7 @@ test.if(LONG)("the image prepares on root's volume while MinIO serves, and chang
   using dir = scratch();
   const directory = (): string => mkdtempSync(join(dir.path, "dir-"));
   await new RunningProcess(["bash", join(import.meta.dir, "tools.sh")]).ok();
-  const { rootfs, config } = unpackImage(await imageArchive(directory()), directory());
+  const { rootfs, config } = unpackImage(await imageArchive(), directory());
   using network = new Network(1);
   const volume = directory();
   chmodSync(volume, 0o755);

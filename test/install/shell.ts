@@ -5,6 +5,7 @@ import { endWithThisProcess } from "../../src/tools/children.ts";
 import { ROOT } from "../../src/tools/repository.ts";
 
 const WAIT_MS = 180_000;
+const PAUSE_MS_MAX = 3_000;
 
 /** The block of a document that has this name after its language, as in "```sh clone". */
 export function block(document: string, name: string): string {
@@ -59,15 +60,19 @@ export class RunningProcess implements AsyncDisposable {
 
 export const bash = (commands: string) => ["bash", "-euo", "pipefail", "-c", commands];
 
-/** Tries until it works, and throws the last failure if it never does. */
+/**
+ * Tries until it works, and throws the last failure if it never does. Most attempts start programs, so the pauses grow with the
+ * time that has passed.
+ */
 export async function eventually<Result>(attempt: () => Promise<Result>): Promise<Result> {
-  const deadline = Date.now() + WAIT_MS;
+  const beganMs = Date.now();
   for (;;) {
     try {
       return await attempt();
     } catch (error) {
-      if (Date.now() > deadline) throw error;
-      await Bun.sleep(500);
+      const waitedMs = Date.now() - beganMs;
+      if (waitedMs > WAIT_MS) throw error;
+      await Bun.sleep(Math.min(300 + waitedMs / 4, PAUSE_MS_MAX));
     }
   }
 }

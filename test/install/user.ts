@@ -11,10 +11,15 @@ const ABSENT = /^(bun|qdfs|python|make|g?cc|[gc]\+\+|clang)/;
 /** How this machine reaches npm's registry, and whether builds may be quick. */
 const INHERITED = /^(NODE_EXTRA_CA_CERTS|SSL_CERT_FILE|(https?|no)_proxy|QDFS_QUICK_BUILD)$/i;
 
+/** The files of this checkout that git does not ignore. */
+export function sourceFiles(): string[] {
+  const files = run(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], ROOT).split("\0");
+  return files.filter((file) => file !== "" && existsSync(join(ROOT, file)));
+}
+
 /** Makes a repository whose one commit has the files of this checkout as they are now. Returns the commit. */
 export function commitSources(directory: string): string {
-  const files = run(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], ROOT).split("\0");
-  for (const file of files) if (file !== "" && existsSync(join(ROOT, file))) cpSync(join(ROOT, file), join(directory, file));
+  for (const file of sourceFiles()) cpSync(join(ROOT, file), join(directory, file));
   const git = (...args: string[]) =>
     run(["git", "-c", "user.name=test", "-c", "user.email=test@example.com", ...args], directory);
   git("init", "--quiet");

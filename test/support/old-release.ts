@@ -1,10 +1,13 @@
 /** Builds the executables of the releases, for tests of upgrades. */
 import { existsSync, mkdirSync } from "node:fs";
+import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 import { run } from "../../src/tools/run-command.ts";
 import { scratch } from "./harness.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");
+/** A commit never changes, so all checkouts share its executable. */
+const CACHE = join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "qdfs-releases");
 
 /** The commit of each release, and the highest format level that it knows. The first has neither secure clusters nor S3. */
 export const RELEASE_0_1_0_FORMAT_1 = { commit: "a6c85b6", level: 1 } as const;
@@ -30,23 +33,25 @@ export const RELEASE_0_10_0 = { commit: "b32e4b10c", level: 4 } as const;
 /** This release adds erasure codes by default, checksums of sections and closed open stores, and knows store level 7. */
 export const RELEASE_0_11_0 = { commit: "7bd58d8fa", level: 4 } as const;
 
-const BUILD = `commit=$1 dir=$2 built=$3
+/** Bun installs the locked packages in a tenth of npm's time. The release's own setup checks their versions. */
+const BUILD = `commit=$1 dir=$2 built=$3 bun=$4
   if [ -e "$built" ]; then exit; fi
   git archive --output "$dir/source.tar" "$commit" || { echo "in a shallow clone, run: git fetch --unshallow"; exit 1; }
   cd "$dir"
   tar -xf source.tar
-  npm run build
+  "$bun" install --ignore-scripts --no-save
+  QDFS_QUICK_BUILD=0 npm run build
   cp dist/qdfs "$built.$$"
   mv "$built.$$" "$built"`;
 
-/** The executable of this commit. It is built from the git history, with its own packages, and kept in build/. */
+/** The executable of this commit. It is built once from the git history, as it was released, with its own packages. */
 export function releaseOf(commit: string): string {
-  const built = join(ROOT, "build", `qdfs-${commit}`);
+  const built = join(CACHE, `qdfs-${commit}`);
   if (existsSync(built)) return built;
   using dir = scratch();
-  mkdirSync(join(ROOT, "build"), { recursive: true });
+  mkdirSync(CACHE, { recursive: true });
   // Several test files may need a release at once, and only the first builds it. macOS has no flock.
   const lock = Bun.which("flock") === null ? [] : ["flock", `${built}.lock`];
-  run([...lock, "sh", "-ec", BUILD, "build", commit, dir.path, built], ROOT);
+  run([...lock, "sh", "-ec", BUILD, "build", commit, dir.path, built, process.execPath], ROOT);
   return built;
 }

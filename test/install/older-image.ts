@@ -1,22 +1,9 @@
-/** The images for the tests of the chart. QDFS_RELEASE=DIR takes the image of an existing release instead of building one. */
-import { copyFileSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+/** The images of earlier releases, for the tests of the chart's upgrades. */
+import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { VERSION } from "../../src/core/base/version.ts";
-import { buildImage } from "../../src/tools/release/image.ts";
-import { DIST, ROOT } from "../../src/tools/repository.ts";
+import { ROOT } from "../../src/tools/repository.ts";
 import { run } from "../../src/tools/run-command.ts";
-import { builtBinary, scratch } from "../support/harness.ts";
-import { RunningProcess } from "./shell.ts";
-
-export async function imageArchive(directory: string): Promise<string> {
-  const name = `qdfs-${VERSION}-linux-x64.oci.tar`;
-  if (process.env.QDFS_RELEASE !== undefined) return realpathSync(join(process.env.QDFS_RELEASE, name));
-  const executable = builtBinary();
-  mkdirSync(DIST, { recursive: true });
-  await new RunningProcess([process.execPath, "src/tools/build-package.ts"], { cwd: ROOT }).ok();
-  buildImage(executable, join(directory, name), directory);
-  return join(directory, name);
-}
+import { scratch } from "../support/harness.ts";
 
 interface Programs {
   readonly version: string;
