@@ -19,7 +19,7 @@ const variables = (values, suffix = "") =>
 
 test("the file of the reference is understood, with paths relative to it", () => {
   writeFileSync(join(dir, "client-secret"), "hidden\n");
-  expect(read(/```toml\n(.*?)```/s.exec(readFileSync("docs/guides/single-sign-on.md", "utf8"))[1])).toMatchObject([
+  expect(read(/```toml\n(.*?)```/s.exec(readFileSync("docs/reference/single-sign-on.md", "utf8"))[1])).toMatchObject([
     { name: "sso", clientSecret: "hidden", hasButton: true, policyClaim: "policy", sessionMsMax: 604_800_000 },
     { name: "k8s", keysFile: join(dir, "jwks.json"), configUrl: undefined, hasButton: false, policyClaim: undefined },
   ]);

@@ -1,6 +1,6 @@
 /**
  * The metrics of all servers at MinIO's URLs, so that Prometheus can scrape a container or a whole cluster through one port.
- * docs/operations/monitoring.md says who may read them.
+ * docs/reference/security.md says who may read them.
  */
 import { createHmac } from "node:crypto";
 import * as v from "valibot";

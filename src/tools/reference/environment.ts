@@ -16,7 +16,7 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     "QDFS_SYSTEMD_UNIT QDFS_HELM_RELEASE":
       "set by the Debian package and the Helm chart, so that `qdfs doctor` suggests their commands",
     QDFS_DEBUG: "`1` prints the stack of an error, and makes servers log more",
-    "XDG_CONFIG_HOME XDG_CACHE_HOME HOME": "where a client keeps [its files](../internals/formats.md#files-of-a-client)",
+    "XDG_CONFIG_HOME XDG_CACHE_HOME HOME": "where a client keeps [its files](files.md#files-of-a-client)",
     XDG_STATE_HOME: "where commands record the usual store, and a [mount](../guides/mount.md) in the background has its log",
     "USER LOGNAME": "the author of the versions that a command writes to an open cluster",
     MIMALLOC_PURGE_DELAY: "after how many milliseconds a server gives freed memory back to the system (default: 2000)",
@@ -37,7 +37,7 @@ const GROUPS: Readonly<Record<string, Variables>> = {
     "QDFS_AUDIT_WEBHOOK_TOKEN QDFS_AUDIT_WEBHOOK_TOKEN_FILE":
       "the token that a gateway sends to the [audit webhook](audit-webhook.md#settings), or a file with it",
     QDFS_WEBHOOK_TIMEOUT:
-      "how long a gateway waits for the answer of a [webhook or a queue](../guides/buckets.md#delivery-and-retries) (default: 1m)",
+      "how long a gateway waits for the answer of a [webhook or a queue](notifications.md#delivery) (default: 1m)",
   },
   "MinIO's variables, for `qdfs server`": {
     "MINIO_ROOT_USER MINIO_ROOT_PASSWORD MINIO_ACCESS_KEY MINIO_SECRET_KEY": "the root key. `qdfs up` reads them, too",

@@ -117,7 +117,7 @@ export function limitsPage(): readonly Block[] {
     ["# Limits"],
     wrap(`These are the fixed limits of qdfs.
       See also the [defaults of flags](commands.md), [what qdfs does not do](../../README.md#what-it-does-not-do), and the
-      [known limits of a cluster](server.md#known-limits). Writes to one key compete: with 200 concurrent writers on three
+      [known limits of a cluster](failures.md#known-limits). Writes to one key compete: with 200 concurrent writers on three
       machines, up to about 3 % of the requests get the status 500, and must be retried. Every read fetches the object's list of parts,
       so small ranges are slower in objects with thousands of parts.`),
     ...Object.entries(GROUPS).flatMap(([title, limits]) => [

@@ -262,7 +262,7 @@ function claimStatementsOf({ rules, bucket }: SessionScene, wanted: string): rea
 /** What docs/reference/policies.md says about a request of this session. */
 function isAllowedByManual({ rules, isEarlier }: SessionScene, session: Sample<typeof SESSION>, action: string, key: string) {
   const applies = ({ Effect, actions, folder, claim, demand, policy }: Sample<typeof CLAIM_RULE>): boolean => {
-    // Neither claim is a standard one, so both are unknown to a policy that 0.5.0 has stored (docs/operations/upgrade.md).
+    // Neither claim is a standard one, so both are unknown to a policy that 0.5.0 has stored (see earlier-releases.md).
     const [isDeny, values = []] = [Effect === "Deny", isEarlier ? "withheld" : session[claim]];
     const meets = (some, isWanted: boolean): boolean => (some === "withheld" ? isDeny : some.includes("a") === isWanted);
     const isMissing = values === "withheld" || values.length !== 1;

@@ -1,7 +1,7 @@
 /**
  * What AWS requires for each request, written down from its documents and not from the gateway's tables: the S3 API Reference,
  * "Required permissions for Amazon S3 API operations", the Service Authorization Reference, and IAM's policy evaluation logic.
- * Deliberate differences are marked "qdfs:", and docs/reference/policies.md or security-design.md has each of them.
+ * Deliberate differences are marked "qdfs:", and docs/reference/policies.md has each of them.
  */
 
 /** The rights of an operation, where they are not just its name. A new operation without a row needs the right of its name. */

@@ -37,7 +37,7 @@ const POLICIES: Record<string, readonly Statement[]> = {
   userName: [statement("Allow", "GetObject", `plain/\${aws:username}/*`)],
 };
 
-/** docs/internals/security-design.md lists these differences. None of them lets qdfs allow more than MinIO. */
+/** docs/reference/policies.md lists these differences. None of them lets qdfs allow more than MinIO. */
 const EXCEPTIONS = {
   wildcard: "MinIO reads * in a claim as a wildcard",
   slash: "MinIO lets a claim with a slash name a folder",
