@@ -10,6 +10,12 @@ export const PURGE_GUARD_BUGS: readonly UnitTestBug[] = [
       "a repeated request",
     ],
   ]),
+  ...disabledGuards("src/core/register/deleted-file.ts", "test/datanode/garbage/purge-guards.test.ts", [
+    ["a purge takes the first name of a restored file", "? move : deletion", "? deletion : deletion", "its first name"],
+  ]),
+  ...disabledGuards("src/client/files/listing.ts", "test/datanode/garbage/purge-guards.test.ts", [
+    ["the trash silently lacks a file at an unreadable old name", "this.incomplete ||= `the old", "void `the old", "cannot read"],
+  ]),
   ...disabledGuards("src/datanode/coordinator/coordinator.ts", "test/datanode/garbage/purge-guards.test.ts", [
     ["a version that is current again is discarded as old", "newest.current.version > old.version &&", "", "current again"],
   ]),
@@ -46,19 +52,24 @@ export const PURGE_GUARD_BUGS: readonly UnitTestBug[] = [
     ],
     [
       "a purge takes the old name of a live file",
-      "return current.tombstone && current.writtenAtMs",
-      "return current.writtenAtMs",
+      "return deletion?.tombstone && deletion.writtenAtMs",
+      "return deletion?.writtenAtMs",
       "old name",
     ],
     [
       "a purge takes the old name of a recent deletion",
-      "current.tombstone && current.writtenAtMs <= beforeMs",
-      "current.tombstone",
+      "deletion?.tombstone && deletion.writtenAtMs <= beforeMs",
+      "deletion?.tombstone",
       "old name",
     ],
     ["a purge of old versions takes a deleted file", "version > deletion.version", "true", "earlier deleted file"],
     ["a purge takes a deleted file outside its path", "{ ...this.#scope, trash: false }", "this.#scope", "earlier deleted file"],
-    ["a purge takes a recent deletion at an old name", "&& deletion.writtenAtMs <= beforeMs", "", "earlier deleted file"],
+    [
+      "a purge takes a recent deletion at an old name",
+      "undefined && deletion.writtenAtMs <= beforeMs",
+      "undefined",
+      "earlier deleted file",
+    ],
     ["an old name counts as trash", "versions || (trash && !hasVersions)", "versions || trash", "old name"],
     ["a purge takes recent deletions", "&& head.current.writtenAtMs <= beforeMs", "", "recently deleted"],
     ["a purge aborts young uploads", "&& upload.current.writtenAtMs <= beforeMs", "", "running upload"],

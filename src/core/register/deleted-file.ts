@@ -27,6 +27,22 @@ export function deletedBeforeMove(versions: readonly Version[]): DeletedFile | u
   return undefined;
 }
 
+/**
+ * What has ended a file that was moved to a name: its next move, or its deletion. `versions` are those of the name, newest first,
+ * and `arrival` is the number that the file got there. `source` is its content, which the name may no longer keep.
+ * A file that is deleted and then restored goes on, but a later file of that name is another one.
+ */
+export function endAfterArrival(versions: readonly Version[], arrival: number, source: Version | undefined): Version | undefined {
+  const since = versions.filter(({ version }) => version >= arrival);
+  const move = since.findLast(isMove);
+  const stay = since.filter(({ version }) => move === undefined || version < move.version);
+  const deletion = stay.find(({ tombstone, contentType }) => tombstone && (move === undefined || contentType !== MOVED_TYPE));
+  if (deletion === undefined) return move;
+  const deleted = stay.filter(({ version, tombstone }) => version < deletion.version && !tombstone).concat(source ?? []);
+  const later = stay.filter(({ version }) => version > deletion.version);
+  return later.some((one) => deleted.some((content) => isRestoreOf(content, one))) ? move : deletion;
+}
+
 function isMove(version: Version): boolean {
   return moveOf(version) !== undefined;
 }

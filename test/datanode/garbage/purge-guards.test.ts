@@ -2,7 +2,9 @@
 
 import { expect, spyOn, test } from "bun:test";
 import { FakeRuntime } from "../../../src/adapters/runtime/fake-runtime.ts";
+import * as reads from "../../../src/client/files/read.ts";
 import { sleep } from "../../../src/core/base/concurrency/sleep.ts";
+import { QdfsError } from "../../../src/core/base/errors.ts";
 import { partName, uploadName } from "../../../src/core/base/register-name.ts";
 import { LOCK } from "../../../src/core/cluster/retention/locks.ts";
 import { OPERATION_BUDGET_MS } from "../../../src/core/limits.ts";
@@ -110,6 +112,39 @@ test("an earlier deleted file at the old name of a moved one goes with the trash
   ]);
   const trash = await until(Array.fromAsync(client.trash("/")));
   expect(trash).toMatchObject(["/outside", "/recent", "/versions"].map((path) => ({ path, sizeBytes: SMALL.length })));
+});
+
+test.each(["/", "/via"])(
+  "a purge of %s takes a deleted file from its first name, although a later file has moved on",
+  async (prefix) => {
+    const { client, until, put, skip, versions } = await collectingCluster();
+    const paths = ["/deleted", "/restored", "/recent"];
+    for (const path of paths) await until(put(path).then(() => client.move(path, `/via${path}`)));
+    for (const path of ["/via/deleted", "/via/restored"]) await until(client.remove(path));
+    skip(2 * HOUR_MS);
+    await until(client.remove("/via/recent"));
+    await until(client.restore("/via/restored", 0));
+    for (const path of ["/via/deleted", "/via/recent"]) await until(client.put(path, Buffer.from("later")));
+    for (const path of paths) await until(client.move(`/via${path}`, `/to${path}`));
+    await until(client.purge(prefix, { trash: true, versions: false, olderMs: HOUR_MS }));
+    const kept = await versions(...paths);
+    expect(paths.filter((_, at) => kept[at].includes(1))).toEqual(["/restored", "/recent"]);
+  },
+);
+
+test("the trash says that it is incomplete if it cannot read an old name that may keep a deleted file", async () => {
+  const { client, until, put, putAndDelete } = await collectingCluster();
+  for (const path of ["/covered", "/plain"]) await until(putAndDelete(path));
+  await until(client.put("/covered", Buffer.from("later")).then(() => client.move("/covered", "/to")));
+  await until(put("/moved").then(() => client.move("/moved", "/away")));
+  const listed = async () => {
+    const paths = [];
+    const code = await codeFrom(Array.fromAsync(client.trash("/"), ({ path }) => paths.push(path)));
+    return { paths, isIncomplete: code === "LISTING_INCOMPLETE" };
+  };
+  expect(await until(listed())).toEqual({ paths: ["/covered", "/plain"], isIncomplete: false });
+  using _ = spyOn(reads, "readStrong").mockRejectedValue(new QdfsError("QUORUM_UNAVAILABLE", "no replica answers"));
+  expect(await until(listed())).toEqual({ paths: ["/plain"], isIncomplete: true });
 });
 
 test("a recently deleted file keeps its tombstone and all its versions, however old these are", async () => {

@@ -20,7 +20,7 @@ import { isLocked } from "../../../core/cluster/retention/locks.ts";
 import { orphanAgeMs } from "../../../core/cluster/retention/retention.ts";
 import { OPERATION_BUDGET_MS } from "../../../core/limits.ts";
 import { archivedAt, archivedCount, hasStayedOld, isArchived, newestArchived } from "../../../core/register/archived.ts";
-import { deletedBeforeMove } from "../../../core/register/deleted-file.ts";
+import { deletedBeforeMove, endAfterArrival } from "../../../core/register/deleted-file.ts";
 import { isLive } from "../../../core/register/head.ts";
 import { inlineBytesOf } from "../../../core/register/part.ts";
 import { readableHead } from "../../../core/wire/codec.ts";
@@ -173,12 +173,16 @@ export class Purge {
     const { trash, beforeMs } = this.#scope;
     if (!trash || !isMovedAway(head) || head.current.writtenAtMs > beforeMs) return undefined;
     let move = [head.current, ...head.history].map(moveOf).find((one) => one !== undefined);
+    const source = head.history.find(({ tombstone }) => !tombstone);
     for (let moves = 0; move !== undefined && moves < MOVES_MAX; moves += 1) {
       const { to, version: arrival } = move;
       const { current, history } = await this.#parts.coordinator.settledHead(to, "settle");
-      const end = [current, ...history].findLast(({ tombstone, version }) => tombstone && version > arrival);
-      move = (end && moveOf(end)) ?? moveOf(current);
-      if (move === undefined) return current.tombstone && current.writtenAtMs <= beforeMs ? to : undefined;
+      const end = endAfterArrival([current, ...history], arrival, source);
+      move = end && moveOf(end);
+      if (move !== undefined) continue;
+      // The trash has the newest deleted file of a name, with all that came before it.
+      const deletion = moveOf(current) === undefined ? current : end;
+      return deletion?.tombstone && deletion.writtenAtMs <= beforeMs ? to : undefined;
     }
     return undefined;
   }
