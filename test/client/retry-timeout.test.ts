@@ -1,7 +1,7 @@
 /** A client with `retryTimeoutMs` outlasts the loss of a quorum, in the cluster in memory. */
 import { expect, test } from "bun:test";
 import { warmUpChecksums } from "../../src/core/base/checksum.ts";
-import { RECONNECT_MAX_MS, RETRY_MAX_MS } from "../../src/core/limits.ts";
+import { LAST_ANSWERS_MS, RECONNECT_MAX_MS, RETRY_MAX_MS } from "../../src/core/limits.ts";
 import { chunksOf } from "../../src/core/wire/extents.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
 import { LONG } from "../support/long.ts";
@@ -130,4 +130,17 @@ test("a read that runs out of time does not blame the replica that answers", asy
     expect(message).toContain("read needs 2 of 3, got 1");
     expect(message).not.toContain("dn-3");
   }
+});
+
+test("a failed read counts a replica that has answered any attempt, and says if it has not waited for one", async () => {
+  const { cluster, client } = await made(1, 2_000);
+  const { network, runtime } = cluster;
+  crash(cluster, [1, 2]);
+  runtime.advance(100);
+  const failure = () => cluster.until(client.read("/a").catch(({ message }) => message));
+  runtime.timers.after(500, () => {
+    network.link("mount", "dn-3").delayMs = () => 2 * LAST_ANSWERS_MS;
+  });
+  expect(await failure()).toContain("read needs 2 of 3, got 1 (");
+  expect(await failure()).toMatch(/got 0 so far .*dn-3: no answer yet/);
 });

@@ -1,5 +1,6 @@
 /** Reads heads and inline content: strong (P11) or eventual. */
 
+import { detailsOf } from "../../core/base/error-details.ts";
 import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import type { NodeNumber, Path } from "../../core/base/ids.ts";
 import { isCachedAsSettings, isSetting } from "../../core/base/register-name.ts";
@@ -122,8 +123,9 @@ export async function readStrong(ports: ReadPorts, request: ReadRequest): Promis
       // A read waits behind the commits of its file. If it times out although the replicas answer pings, their disks are slow.
       const hasTimedOut = Math.round(elapsedMs - (request.budgetMs - budgetMs)) >= QUORUM_TIMEOUT_MS;
       limitMs = hasTimedOut && areAlive(ports, configuration) ? request.budgetMs : holder.retryTimeoutMs;
-      // A retry that the deadline has cut short would blame healthy replicas, and hide why the earlier attempts have failed.
-      const isCutShort = code === "QUORUM_UNAVAILABLE" && elapsedMs > request.budgetMs - DEADLINE_MARGIN_MS;
+      // A retry that was cut short would blame healthy replicas, and hide why the earlier attempts have failed.
+      const isLate = elapsedMs > request.budgetMs - DEADLINE_MARGIN_MS;
+      const isCutShort = code === "QUORUM_UNAVAILABLE" && (isLate || (lacksAnswers(error) && !lacksAnswers(failure)));
       if (!isCutShort || codeOf(failure) !== code) failure = error;
       if (code === undefined || elapsedMs >= Math.min(limitMs, request.budgetMs)) throw failure;
       if (staleAt !== undefined) await holder.refresh(nodeOf(holder.map, staleAt).grpc);
@@ -133,6 +135,11 @@ export async function readStrong(ports: ReadPorts, request: ReadRequest): Promis
       await waitBeforeRetry(ports, request.path, configuration, tries);
     }
   }
+}
+
+/** Whether an attempt has ended before all replicas had answered or failed. */
+function lacksAnswers(error: unknown): boolean {
+  return detailsOf(error, "QUORUM_UNAVAILABLE").isOpen === true;
 }
 
 /** Whether enough replicas answer to read a file, and to settle it. */

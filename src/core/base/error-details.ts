@@ -56,6 +56,8 @@ const BY_CODE = {
   CLUSTER_WAITING: { need: "number", moved: "boolean", diskId: "string" },
   // `behind`: the server that refuses has the older map.
   CONFIGURATION_STALE: { behind: "boolean", mapGeneration: "number", mapVersion: "number" },
+  // `isOpen`: some replicas had not answered yet when the failures of the others decided the outcome.
+  QUORUM_UNAVAILABLE: { isOpen: "boolean" },
   // `forgotten`: the file's head no longer remembers operations as old as this one (P12).
   OUTCOME_UNKNOWN: { forgotten: "boolean" },
   // `sqlite`: the error code of SQLite. `damaged`: a stored value is invalid.

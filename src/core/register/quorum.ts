@@ -171,18 +171,19 @@ export class Tally {
   unavailable(what: string): QdfsError {
     const denial = this.#denial();
     if (denial !== undefined) return denial;
-    let worst: { need: number; of: number; got: number; causes: string[] } | undefined;
+    let worst: { need: number; of: number; got: number; causes: string[]; isOpen: boolean } | undefined;
     for (const set of this.#sets) {
       const got = set.nodes.filter((node) => this.#yes.has(node)).length;
       const need = this.#need(set);
       const causes = set.nodes
         .filter((node) => !this.#yes.has(node))
         .map((node) => `${nodeName(node)}: ${this.#no.get(node) ?? "no answer yet"}`);
-      if (worst === undefined || need - got > worst.need - worst.got) worst = { need, of: set.nodes.length, got, causes };
+      const isOpen = set.nodes.some((node) => !this.#yes.has(node) && !this.#no.has(node));
+      if (worst === undefined || need - got > worst.need - worst.got) worst = { need, of: set.nodes.length, got, causes, isOpen };
     }
-    const { need, of, got, causes } = worst ?? { need: 0, of: 0, got: 0, causes: [] };
-    const counts = `${what} needs ${need} of ${of}, got ${got} (${causes.join("; ")})`;
-    const details = { need, of, got, causes, ...(this.#damaged && { hasDamage: true }) };
+    const { need, of, got, causes, isOpen } = worst ?? { need: 0, of: 0, got: 0, causes: [], isOpen: false };
+    const counts = `${what} needs ${need} of ${of}, got ${got}${isOpen ? " so far" : ""} (${causes.join("; ")})`;
+    const details = { need, of, got, causes, ...(isOpen && { isOpen }), ...(this.#damaged && { hasDamage: true }) };
     const full = this.#fullNodes()
       .toSorted((a, b) => a - b)
       .map(nodeName);
