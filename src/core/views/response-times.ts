@@ -11,7 +11,7 @@ import { costMs, type QuorumSize, type TimesSeen } from "../cluster/quorum/adapt
 import type { NodeStatus, PeerTimes } from "../wire/generated/messages.ts";
 import { type ClusterMap, NodeState } from "../wire/generated/messages.ts";
 
-/** Recent means in ms. Null: nothing was measured. */
+/** Recent means in ms. Null: nothing was measured in the last minute. */
 export interface ResponseTimes {
   readonly node: string;
   /** The response time of requests that need no disk. */
@@ -27,6 +27,11 @@ function upOf(nodes: Nodes): Nodes {
   return nodes.filter(({ node }) => node.state === NodeState.UP);
 }
 
+/** The times of a load that has ended say nothing about the next request. */
+function recent(times: PeerTimes): PeerTimes {
+  return { ...times, lookUpMs: times.isLookUpOld ? 0 : times.lookUpMs, acceptMs: times.isAcceptOld ? 0 : times.acceptMs };
+}
+
 /** How quickly one DataNode answers each of the others: `node` is the one that asks. */
 export function timesAsSeenBy(nodes: Nodes, number: NodeNumber): readonly ResponseTimes[] {
   const up = upOf(nodes);
@@ -34,7 +39,8 @@ export function timesAsSeenBy(nodes: Nodes, number: NodeNumber): readonly Respon
   return up.flatMap(({ node, peers }) => {
     const times = node.number === number ? undefined : peers.find((one) => one.number === number);
     if (times === undefined) return [];
-    return [{ node: nodeName(node.number), lookUpMs: times.lookUpMs || null, storeMs: times.acceptMs || null }];
+    const { lookUpMs, acceptMs } = recent(times);
+    return [{ node: nodeName(node.number), lookUpMs: lookUpMs || null, storeMs: acceptMs || null }];
   });
 }
 
@@ -44,7 +50,7 @@ export function timesAsSeenBy(nodes: Nodes, number: NodeNumber): readonly Respon
  */
 export function responseTimes(nodes: Nodes): readonly ResponseTimes[] {
   const measured = Map.groupBy(
-    upOf(nodes).flatMap(({ peers }) => peers),
+    upOf(nodes).flatMap(({ peers }) => peers.map(recent)),
     ({ number }) => number,
   );
   return nodes.map(({ node: { number, state } }) => {
@@ -61,11 +67,6 @@ export function responseTimes(nodes: Nodes): readonly ResponseTimes[] {
 export interface QuorumTimes {
   readonly readMs: number | null;
   readonly writeMs: number | null;
-}
-
-/** An estimate from a load that has ended would say nothing about the next request. */
-function recent(times: PeerTimes): PeerTimes {
-  return { ...times, lookUpMs: times.isLookUpOld ? 0 : times.lookUpMs, acceptMs: times.isAcceptOld ? 0 : times.acceptMs };
 }
 
 /** The estimate samples this many partitions. */

@@ -57,12 +57,14 @@ test("a replica whose peers are all down has no known read time", () => {
   expect(timesWith(map, nodes, 3)({ w: 1, r: 1 }).readMs).toBeNull();
 });
 
-test("nothing is estimated from a load that ended over a minute ago", () => {
+test("nothing is shown or estimated from a load that ended over a minute ago", () => {
   const time = new SmoothedTime();
   time.observe(5, 1_000);
   expect([time.isOldAt(60_000), time.isOldAt(62_000)]).toEqual([false, true]);
   const { map, nodes } = clusterWith();
   const idle = nodes.map((one) => ({ ...one, peers: one.peers.map((times) => ({ ...times, isAcceptOld: true })) }));
   const { readMs, writeMs } = timesWith(map, idle, 3)({ w: 2, r: 2 });
-  expect([readMs, writeMs]).toEqual([expect.any(Number), null]);
+  expect({ readMs, writeMs }).toEqual({ readMs: expect.any(Number), writeMs: null });
+  expect(responseTimes(idle)[0]).toEqual({ node: "dn-1", lookUpMs: 1, storeMs: null });
+  expect(timesAsSeenBy(idle, SLOW)[0]).toEqual({ node: "dn-1", lookUpMs: 1, storeMs: null });
 });
