@@ -4,6 +4,7 @@ import { nodeName } from "../core/base/ids.ts";
 import { metric } from "../core/base/metrics/exposition.ts";
 import { asReported } from "../core/cluster/health/health.ts";
 import { isLeaderless, superNodeName } from "../core/cluster/map/supernodes.ts";
+import { currentQuorum } from "../core/cluster/quorum/quorum-in-force.ts";
 import { tombstoneGraceMs } from "../core/cluster/retention/retention.ts";
 import { PARTITION_STATES, partitionStates } from "../core/register/redundancy.ts";
 import { type Figures, toleranceOf, withoutOutage } from "../core/register/tolerance.ts";
@@ -37,6 +38,7 @@ export function gauges(status: StatusReply, map: ClusterMap, pendingFiles: numbe
 
 function leaderGauges(status: StatusReply, map: ClusterMap): string {
   const { state, supernodes = [], supernodesMayFail = 0, nodes, raised, policy, adaptive, rebalance } = status;
+  const { n, w, r } = currentQuorum(map);
   const partitions = partitionStates(map);
   const tolerance = toleranceOf(map, status);
   const byEffect = (figures: Figures) =>
@@ -125,9 +127,11 @@ function leaderGauges(status: StatusReply, map: ClusterMap): string {
       ofNodes(({ heldForMs }) => (heldForMs > 0 ? 1 : 0)),
     ),
     metric("qdfs_node_alarms", "Number of problems that each alarm reports, by DataNode and kind.", alarms),
-    metric("qdfs_quorum_n", "The configured number of replicas of each file (N).", [["", policy.n]]),
-    metric("qdfs_quorum_w", "The number of replicas that must store a write (W).", [["", policy.w]]),
-    metric("qdfs_quorum_r", "The number of replicas that must answer a read (R).", [["", policy.r]]),
+    metric("qdfs_quorum_n", "The number of replicas of each file (N). It changes once a change of the quorum has ended.", [
+      ["", n],
+    ]),
+    metric("qdfs_quorum_w", "The number of replicas that must store a write (W).", [["", w]]),
+    metric("qdfs_quorum_r", "The number of replicas that must answer a read (R).", [["", r]]),
     storageGauges(status),
     ...(adaptive === null ? [] : [adaptiveCounters(adaptive)]),
   ].join("");

@@ -3,6 +3,7 @@ import { Option } from "clipanion";
 import { type FileAccess, isDirect } from "../../client/file-access.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { parseCount } from "../../core/base/units.ts";
+import { currentQuorum } from "../../core/cluster/quorum/quorum-in-force.ts";
 import { REPLICAS_MAX } from "../../core/limits.ts";
 import { parseConsistency } from "./options.ts";
 
@@ -63,7 +64,7 @@ export function putGuaranteeFor(count: number, { n, w }: Quorums): "linearizable
 }
 
 export async function quorumsOf(files: FileAccess): Promise<Quorums> {
-  const quorums = isDirect(files) ? files.map.policy : await files.describeCluster?.();
+  const quorums = isDirect(files) ? currentQuorum(files.map) : await files.describeCluster?.();
   if (quorums !== undefined) return quorums;
   throw new QdfsError("BAD_REQUEST", "the server has not described its cluster");
 }

@@ -1,14 +1,17 @@
 /**
- * What keeps partitions from changing their replicas or their quorum. The rebalancer and the plans of commands share it. Pure.
+ * What keeps partitions from changing their replicas, their quorum or their erasure code. The rebalancer and the plans of
+ * commands share it. Pure.
  */
 import { type NodeNumber, nodeName } from "../base/ids.ts";
 import { andList } from "../base/text.ts";
 import { replicasOf } from "../cluster/map/map.ts";
 import { begun, joiningIn, movesOf, redirectsOf } from "../cluster/map/rebalance-plan.ts";
-import { deadOf } from "../cluster/map/standing.ts";
+import { deadOf, placeable } from "../cluster/map/standing.ts";
 import { steadyIn, upIn, writableIn } from "../cluster/map/up-nodes.ts";
 import type { ClusterMap, Configuration, ReplicaSet } from "../wire/generated/messages.ts";
 import { barrierNeed, reachesIn, readNeed, writeNeed } from "./quorum.ts";
+
+const START_OR_REMOVE = "Start what is down, or use `qdfs remove --dead` for what will never return";
 
 /**
  * Why a joint configuration could not proceed, or undefined if it could. Nothing is moved to a flapping node, but existing
@@ -30,8 +33,7 @@ export function obstacleOf(map: ClusterMap, next: Configuration, isHeard: (node:
   const live = (set: ReplicaSet): boolean => needs.every((need) => reachesIn(set, need, up));
   if (next.sets.every(live)) return undefined;
   const away = replicasOf(next).filter((node) => !up.has(node));
-  const names = andList(away.sort((a, b) => a - b).map(nodeName));
-  return `too few replicas are up without ${names}. Start what is down, or use \`qdfs remove --dead\` for what will never return`;
+  return `too few replicas are up without ${namesOf(away)}. ${START_OR_REMOVE}`;
 }
 
 /** What the partitions would wait for if `planned` were the map. Empty if all can get to where they belong. */
@@ -45,4 +47,15 @@ export function obstaclesOf(planned: ClusterMap): readonly string[] {
     return (next.sets.length > 1 && obstacleOf(planned, next, () => true)) || [];
   });
   return [...new Set(obstacles)];
+}
+
+/** What a change of the erasure code would wait for. Every member has copies or shards to convert, or gets shards. */
+export function conversionObstaclesOf(map: ClusterMap): readonly string[] {
+  const up = upIn(map);
+  const away = placeable(map).flatMap(({ number }) => (up.has(number) ? [] : number));
+  return away.length === 0 ? [] : [`not all files can be converted without ${namesOf(away)}. ${START_OR_REMOVE}`];
+}
+
+function namesOf(nodes: readonly NodeNumber[]): string {
+  return andList(nodes.toSorted((a, b) => a - b).map(nodeName));
 }

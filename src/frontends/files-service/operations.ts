@@ -9,6 +9,7 @@ import { QdfsError } from "../../core/base/errors.ts";
 import { type NodeNumber, nodeName } from "../../core/base/ids.ts";
 import { checkedDirectory, markerOf } from "../../core/base/register-name.ts";
 import { namesDisk } from "../../core/cluster/membership/node-names.ts";
+import { currentQuorum } from "../../core/cluster/quorum/quorum-in-force.ts";
 import { tombstoneGraceMs } from "../../core/cluster/retention/retention.ts";
 import { INLINE_BYTES_MAX } from "../../core/limits.ts";
 import { NS_PER_MS } from "../../core/register/attributes.ts";
@@ -194,8 +195,9 @@ export class FileOperations {
   }
 
   async #cluster(): Promise<FilesCluster> {
-    const { policy, nodes } = await this.#client.refreshMap();
-    const { n, w, r, name: quorumName } = policy;
+    const map = await this.#client.refreshMap();
+    const { policy, nodes } = map;
+    const { n, w, r, name: quorumName } = currentQuorum(map);
     return {
       n,
       w,

@@ -1,5 +1,7 @@
 /** While a change of the quorum is unfinished, verdicts, plans and advice start from the quorum that is in force. */
 import { expect, test } from "bun:test";
+import { conversionWaitsOf } from "../../../src/cli/administration/plan-waits.ts";
+import { quorumsOf } from "../../../src/cli/flags/request-quorum.ts";
 import { planRecovery } from "../../../src/client/admin/recover.ts";
 import { begun } from "../../../src/core/cluster/map/rebalance-plan.ts";
 import { currentQuorum, formerQuorum, quorumShares } from "../../../src/core/cluster/quorum/quorum-in-force.ts";
@@ -7,6 +9,8 @@ import { diagnose } from "../../../src/core/doctor/diagnose.ts";
 import { obstaclesOf } from "../../../src/core/register/move-obstacles.ts";
 import { formatQuorumMeaning } from "../../../src/core/views/cluster.ts";
 import { statusOf } from "../../../src/frontends/console/cluster/status.ts";
+import { FileOperations } from "../../../src/frontends/files-service/operations.ts";
+import { gauges } from "../../../src/supernode/metrics.ts";
 import { mapOf, observationsOf, single, type World } from "./fakes.ts";
 
 const NODES = [1, 2, 3];
@@ -67,4 +71,28 @@ test("the replacement of a dead replica is no change of the quorum, but a higher
   const rebuilding = mapOf({ partitions: [begun(MAJORITY, { nodes: [1, 2, 4], w: 2, r: 2 }, new Set([3]))] });
   expect(formerQuorum(rebuilding)).toBeUndefined();
   expect(currentQuorum(mapOf({ n: 4, w: 3, partitions: [MAJORITY] }))).toMatchObject({ n: 3, w: 2, r: 2 });
+});
+
+function clientOf(world: World) {
+  const { map, status } = observed(world);
+  const client = { map, refreshMap: async () => map, status: async () => status, observed: () => client };
+  return client;
+}
+
+test("the metrics, the gRPC service and --quorum have the quorum in force while a change waits", async () => {
+  const client = clientOf({ ...READ_OPTIMIZED, dead: [3], partitions: [BEGUN] });
+  const metrics = gauges(await client.status(), client.map, 0);
+  expect(metrics.match(/^qdfs_quorum_[nwr] .*/gm)).toEqual(["qdfs_quorum_n 3", "qdfs_quorum_w 2", "qdfs_quorum_r 2"]);
+  const { cluster } = await new FileOperations(client, "/", "").list({ describeCluster: true });
+  expect(cluster).toMatchObject({ n: 3, w: 2, r: 2 });
+  expect(await quorumsOf(client)).toMatchObject({ n: 3, w: 2, r: 2 });
+});
+
+test("the plan of another erasure code names a dead DataNode, unless nothing is to be converted", async () => {
+  const plan = { before: { k: 0, m: 0 }, after: { k: 4, m: 2 }, sizeBytes: 1_000 };
+  const degraded = clientOf({ nodes: 6, dead: [5] });
+  expect(await conversionWaitsOf(degraded, plan)).toEqual([expect.stringContaining("converted without dn-5")]);
+  expect(await conversionWaitsOf(degraded, { ...plan, sizeBytes: 0 })).toEqual([]);
+  expect(await conversionWaitsOf(degraded, { ...plan, before: plan.after })).toEqual([]);
+  expect(await conversionWaitsOf(clientOf({ nodes: 6 }), plan)).toEqual([]);
 });

@@ -30,7 +30,7 @@ import type { SetStorageReply, SetStorageRequest } from "../../../core/wire/gene
 import { shouldOfferDirectShards } from "../../../frontends/buckets/direct-shards-offer.ts";
 import type { LayoutWish } from "../../administration/automatic-layout.ts";
 import { newestMap } from "../../administration/newest-map.ts";
-import { formatWaits, waitsOf } from "../../administration/plan-waits.ts";
+import { conversionWaitsOf, formatWaits, waitsOf } from "../../administration/plan-waits.ts";
 import { checkRoomForStorage } from "../../administration/room-check.ts";
 import { STORAGE_PROGRESS, setStorage, withDirectShards } from "../../administration/storage.ts";
 import { type Progress, waitFor } from "../../administration/wait.ts";
@@ -190,9 +190,13 @@ class StorageSetCommand extends ClientCommand {
       requestFor: (code) => storageOf(formatCode(code), this),
     });
     const { reply, lines, quorum, storage } = layout;
-    const fields = { ...rowOf(reply), ...layout.fields, dryRun: this.dryRun };
+    const waitsFor = [
+      ...(await waitsOf(client, (map) => ({ ...map, policy: { ...map.policy, ...quorum } }))),
+      ...(await conversionWaitsOf(client, reply)),
+    ];
+    const fields = { ...rowOf(reply), ...layout.fields, waitsFor, dryRun: this.dryRun };
     const risk = reply.risk === "" ? [] : [`needs --accept-risk: ${reply.risk}`];
-    const waits = formatWaits(await waitsOf(client, (map) => ({ ...map, policy: { ...map.policy, ...quorum } })));
+    const waits = formatWaits(waitsFor);
     if (this.dryRun) return output.row({ ...fields, settled: false }, [...lines, ...risk].join("\n") + waits);
     output.notice(lines.join("\n") + waits);
     adviseIfInterrupted("the layout may be set only in part; run the same command again");
@@ -209,15 +213,19 @@ class StorageSetCommand extends ClientCommand {
   async #plan(output: Output, client: Client, wanted: SetStorageRequest): Promise<void> {
     const reply = await client.setStorage({ ...wanted, dryRun: true });
     const risk = reply.risk === "" ? [] : [`needs --accept-risk: ${reply.risk}`];
+    const waitsFor = await conversionWaitsOf(client, reply);
     output.row(
-      { ...rowOf(reply), dryRun: true, settled: false },
-      [...formatStoragePlan(reply, client.map.policy.n), ...risk].join("\n"),
+      { ...rowOf(reply), waitsFor, dryRun: true, settled: false },
+      [...formatStoragePlan(reply, client.map.policy.n), ...risk].join("\n") + formatWaits(waitsFor),
     );
   }
 
   async #set(output: Output, client: Client, wanted: SetStorageRequest): Promise<void> {
     const startedMs = performance.now();
-    const fields = { ...rowOf(await setStorage(client, wanted, (text) => output.notice(text))), dryRun: false };
+    const reply = await setStorage(client, wanted, (text) => output.notice(text));
+    const waitsFor = await conversionWaitsOf(client, reply);
+    if (waitsFor.length > 0) output.notice(formatWaits(waitsFor).trimStart());
+    const fields = { ...rowOf(reply), waitsFor, dryRun: false };
     const code = formatCode(wanted);
     if (!this.untilDone)
       return output.row({ ...fields, settled: false }, `the storage is set to ${code}; \`qdfs storage\` shows the progress`);
