@@ -11,6 +11,13 @@ import { assert } from "../core/base/errors.ts";
 const KAFKA = "@platformatic/kafka/dist";
 /** For files below node_modules: what to find, and what to put in its place. */
 const EDITS: Readonly<Record<string, readonly (readonly [RegExp, string])[]>> = {
+  // The parser compares all pairs of a command's flags. Destructuring each pair takes a tenth of the start of a server.
+  "clipanion/lib/core.js": [
+    [
+      /\(\[otherTest, \{ to \}\]\) => test === otherTest && transition\.to === to/,
+      "(other) => test === other[0] && transition.to === other[1].to",
+    ],
+  ],
   // With the variable DEBUG, the clients of Kafka and MQTT would print their requests, including those with a password.
   "debug/src/index.js": [[/^.*$/s, "module.exports = () => () => {};"]],
   [`${KAFKA}/index.js`]: [[/^.*$/s, "export * from './errors.js'; export { Producer } from './clients/producer/producer.js';"]],
