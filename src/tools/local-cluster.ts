@@ -15,6 +15,9 @@ import { freePort } from "./free-port.ts";
 import { type CommandOptions, type CommandResult, runCommand } from "./run-command.ts";
 import { ServerProcess } from "./server-process.ts";
 
+/** A status costs a SuperNode as much CPU time as a second without requests, so long waits ask less often. */
+const POLL_MS_MAX = 1_000;
+
 /** The fields of `qdfs status --json` that callers wait for. */
 export interface ClusterStatus {
   /** ok, degraded or unavailable. */
@@ -221,14 +224,14 @@ export class LocalCluster {
     timeoutMs = 180_000,
     options: CommandOptions = {},
   ): Promise<ClusterStatus> {
-    const endMs = performance.now() + timeoutMs;
+    const startMs = performance.now();
     let client: Client | undefined;
     let last = "none";
     const failed = (error: unknown): undefined => {
       last = messageOf(error);
     };
     try {
-      while (performance.now() < endMs) {
+      while (performance.now() < startMs + timeoutMs) {
         client ??= await this.#connect(options).catch(failed);
         const answer = await client?.status().catch(failed);
         if (answer !== undefined) {
@@ -236,7 +239,7 @@ export class LocalCluster {
           if (condition(status)) return status;
           last = JSON.stringify(status);
         }
-        await Bun.sleep(100);
+        await Bun.sleep(Math.min(100 + (performance.now() - startMs) / 10, POLL_MS_MAX));
       }
     } finally {
       await client?.close();

@@ -15,7 +15,7 @@ const OTHERS: ReadonlySet<string> = new Set(
 );
 /** The secrets of webhooks and queues, and what builds and tests pass on to their servers. */
 const FAMILIES =
-  /^(WEBHOOK_TOKEN_.*|QUEUE_SECRET_.*|BIN|COMMIT|LONG|PLANT|QUICK_BUILD|RELEASE|SEARCH|SOURCE|(\w+_)?SEEDS?|(FUZZ|SHOW|SOAK|BENCH)_\w+)$/;
+  /^(WEBHOOK_TOKEN_.*|QUEUE_SECRET_.*|BIN|COMMIT|LONG|PLANT|QUICK_BUILD|RELEASE|SEARCH|SOURCE|(\w+_)?SEEDS?|(FUZZ|SHOW|SOAK|BENCH|TEST)_\w+)$/;
 /** Kubernetes sets these, and `…_PORT=tcp://…`, for each Service whose name begins with qdfs. */
 const SERVICE_LINK = /(^|_)(SERVICE_(HOST|PORT)|PORT_\d+_(TCP|UDP|SCTP))/;
 
