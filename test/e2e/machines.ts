@@ -13,6 +13,7 @@ import { formatClusterSecret, SECRET_BYTES } from "../../src/core/access/cluster
 import { endWithThisProcess } from "../../src/tools/children.ts";
 import { type CommandOptions, type CommandResult, runCommand } from "../../src/tools/run-command.ts";
 import { OWN_NAMESPACES, withAdminPath } from "../../src/verify/chaos/processes/own-namespaces.ts";
+import { partitionVariables } from "../support/few-partitions.ts";
 import { builtBinary, readLines, scratch } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
 import { type SpawnedServer, spawnServer } from "../support/spawn-server.ts";
@@ -148,7 +149,7 @@ export class TestMachine {
   readonly disks: string;
   /** The executable of servers and commands that start from now on, and further variables for them. */
   binary = builtBinary();
-  readonly variables: Record<string, string> = {};
+  readonly variables: Record<string, string> = { ...partitionVariables() };
   #address: string;
   readonly #home: string;
   readonly #holder: Bun.Subprocess;

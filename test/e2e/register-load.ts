@@ -9,7 +9,7 @@ import { codeOf } from "../../src/core/base/errors.ts";
 
 const OPERATION_MS = 8_000;
 /** Pause between a client's operations, which leaves processor time for the servers. */
-const PAUSE_MS = 3;
+const PAUSE_MS = 25;
 
 interface Told {
   readonly version: number;

@@ -1,4 +1,5 @@
-import { spyOn } from "bun:test";
+/** Gives new clusters fewer partitions. Every server decodes, verifies and stores each new map, which is mostly partitions. */
+import { afterAll, beforeAll, spyOn } from "bun:test";
 import * as placement from "../../src/core/cluster/map/placement.ts";
 
 const FEW_PARTITIONS = 8;
@@ -18,4 +19,25 @@ export function reducePartitions(): Disposable {
       if (--holders === 0) spy?.[Symbol.dispose]();
     },
   };
+}
+
+/** Enough for every disk of a large store to have its share. */
+export const PARTITIONS_OF_PROCESSES = 64;
+export const WITH_FEW_PARTITIONS = { QDFS_TEST_PARTITIONS: String(PARTITIONS_OF_PROCESSES) } as const;
+
+let variables: Readonly<Record<string, string>> = {};
+
+/** What `startCluster` and the machines of a `TestNetwork` add to the environment of their servers. */
+export function partitionVariables(): Readonly<Record<string, string>> {
+  return variables;
+}
+
+/** Gives few partitions to the clusters of real processes in a file that needs neither even placement nor long rebalances. */
+export function useFewPartitions(): void {
+  beforeAll(() => {
+    variables = WITH_FEW_PARTITIONS;
+  });
+  afterAll(() => {
+    variables = {};
+  });
 }

@@ -7,6 +7,7 @@ import type { Exit } from "../../src/core/base/errors.ts";
 import { endWithThisProcess } from "../../src/tools/children.ts";
 import { LocalCluster, type LocalClusterOptions } from "../../src/tools/local-cluster.ts";
 import type { CommandOptions, CommandResult } from "../../src/tools/run-command.ts";
+import { partitionVariables } from "./few-partitions.ts";
 import { LONG } from "./long.ts";
 import { HANG_MS } from "./patience.ts";
 import { removeTree } from "./temporary-dirs.ts";
@@ -33,7 +34,7 @@ function buildBinary(): string {
 }
 
 export function startCluster(options: Partial<LocalClusterOptions> = {}): Promise<LocalCluster> {
-  return LocalCluster.start({ binary: builtBinary(), env: ENGINE, ...options });
+  return LocalCluster.start({ binary: builtBinary(), env: { ...ENGINE, ...partitionVariables() }, ...options });
 }
 
 /** For tests of commands to which replicas make no difference. It has one DataNode, and the usual three in the long tests. */
@@ -79,6 +80,8 @@ export async function readLines(stream: ReadableStream<Uint8Array>, take: (line:
   }
 }
 
+const PAUSE_MS_MAX = 3_000;
+
 type Look<Found> = Found | false | undefined;
 
 /** Calls `look` until it finds something, and resolves with that. Rejects with `what` after the time-out. */
@@ -87,13 +90,14 @@ export async function until<Found>(
   what: string,
   timeoutMs = HANG_MS,
 ): Promise<Found> {
-  const endMs = performance.now() + timeoutMs;
-  while (performance.now() < endMs) {
+  const startMs = performance.now();
+  while (performance.now() < startMs + timeoutMs) {
     const beganMs = performance.now();
     const found = await look();
     if (found !== false && found !== undefined) return found;
-    // Most of the time is left for what it waits for.
-    await Bun.sleep(25 + 4 * (performance.now() - beganMs));
+    // Looks often start a process. They get a fifth of the time at first, and less with each second of waiting.
+    const factor = 4 + (beganMs - startMs) / 1_000;
+    await Bun.sleep(Math.min(25 + factor * (performance.now() - beganMs), PAUSE_MS_MAX));
   }
   throw new Error(`not within ${timeoutMs / 1000} s: ${what}`);
 }

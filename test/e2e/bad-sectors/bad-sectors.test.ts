@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { HEARTBEAT_MS, MIB } from "../../../src/core/limits.ts";
 import type { Random } from "../../../src/core/ports.ts";
+import { WITH_FEW_PARTITIONS } from "../../support/few-partitions.ts";
 import { scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { SEED } from "../../support/seed.ts";
@@ -24,7 +25,6 @@ const SUPERNODE_PAGES = ["header", "internal", "leaf", "overflow"];
 const UNCHECKED_BYTES = 257 * MIB;
 /** One page of the test's store holds fewer records than this. */
 const LOSSES_MAX = 40;
-const SETTLE_MS = 60_000;
 /** On a busy machine, the test needs more than the ten minutes that the runner allows. */
 const HUNG_MS = 60 * 60_000;
 const SELECTED = new RegExp(process.env.QDFS_DAMAGE_TRIALS ?? "");
@@ -74,7 +74,7 @@ async function advice(store: KnownStore, steps: RegExp): Promise<string | undefi
     const text = await complaints(store);
     return (text === undefined || steps.test(text)) && { text };
   };
-  return (await until(look, "the checks succeed or name a step", SETTLE_MS)).text;
+  return (await until(look, "the checks succeed or name a step")).text;
 }
 
 /** Salvages the only disk, checks that every loss was named, and returns the flags that the restore needs. */
@@ -131,7 +131,7 @@ async function run(store: KnownStore, trial: Trial, random: Random): Promise<str
   const step = store.disks.length === 1 ? await healOnlyDisk(store) : await healFromReplicas(store, disk);
   if (trial.server === "SuperNode") expect(step).toBe("no step");
   if (/^(chunks|paths|sums)/.test(trial.page)) expect(step, "damage of an index needs no backup").not.toBe("restore");
-  if (step !== "no step") await until(async () => (await complaints(store)) === undefined, "the store is healthy", SETTLE_MS);
+  if (step !== "no step") await until(async () => (await complaints(store)) === undefined, "the store is healthy");
   expect(await store.changed()).toEqual([]);
   await store.expectCompleteListing();
   expect(await store.workingRevokedKeys()).toEqual([]);
@@ -140,25 +140,30 @@ async function run(store: KnownStore, trial: Trial, random: Random): Promise<str
   return step;
 }
 
+/** Runs the trials that damage this kind of server. Returns how to repeat those that have failed. */
+async function runAll(disks: number, server: Trial["server"]): Promise<string[]> {
+  using dir = scratch();
+  // A SuperNode needs the usual number of partitions, so that its map has overflow pages.
+  await using store = new KnownStore(dir.path, disks, server === "DataNode" ? WITH_FEW_PARTITIONS : {});
+  let created: Promise<void> | undefined;
+  const failed = [];
+  for (const [index, trial] of trialsFor(disks).entries()) {
+    const name = `${disks} disks, ${trial.server}, ${trial.page}, ${trial.fault}, ${trial.isChecked ? "checked" : "unchecked"}`;
+    if (trial.server !== server || !SELECTED.test(name)) continue;
+    created ??= store.create();
+    await created;
+    try {
+      console.log(`${name}: ${await run(store, trial, seededRandom(1_000 * SEED + 100 * disks + index))}`);
+    } catch (error) {
+      console.log(`${name}: FAILED\n${error.stack}\n${[...new Set(store.transcript)].slice(0, 40).join("\n")}`);
+      failed.push(`QDFS_LONG=1 QDFS_SEED=${SEED} QDFS_DAMAGE_TRIALS="${name}"`);
+    }
+  }
+  return failed;
+}
+
 test.concurrent.if(LONG).each([1, 2, 3])(
   "with %d disks, the advised steps undo damage in every kind of page",
-  async (disks) => {
-    using dir = scratch();
-    const store = new KnownStore(dir.path, disks);
-    await using _server = { [Symbol.asyncDispose]: () => store.stop() };
-    await store.create();
-    const failed = [];
-    for (const [index, trial] of trialsFor(disks).entries()) {
-      const name = `${disks} disks, ${trial.server}, ${trial.page}, ${trial.fault}, ${trial.isChecked ? "checked" : "unchecked"}`;
-      if (!SELECTED.test(name)) continue;
-      try {
-        console.log(`${name}: ${await run(store, trial, seededRandom(1_000 * SEED + 100 * disks + index))}`);
-      } catch (error) {
-        console.log(`${name}: FAILED\n${error.stack}\n${[...new Set(store.transcript)].slice(0, 40).join("\n")}`);
-        failed.push(`QDFS_LONG=1 QDFS_SEED=${SEED} QDFS_DAMAGE_TRIALS="${name}"`);
-      }
-    }
-    expect(failed).toEqual([]);
-  },
+  async (disks) => expect([...(await runAll(disks, "DataNode")), ...(await runAll(disks, "SuperNode"))]).toEqual([]),
   HUNG_MS,
 );

@@ -4,6 +4,7 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readIdentity } from "../../../src/adapters/storage/files/identity.ts";
 import { RECOVERY_WITHOUT_SPARE } from "../../../src/core/doctor/disk-advice.ts";
+import { WITH_FEW_PARTITIONS } from "../../support/few-partitions.ts";
 import { scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { KnownStore } from "./store.ts";
@@ -13,8 +14,7 @@ test.if(LONG).each([
   ["only the DataNode's directory", "dn1"],
 ])("`qdfs replace` works after an early stop, when %s was emptied", async (_, emptied) => {
   using dir = scratch();
-  const store = new KnownStore(dir.path, 2);
-  await using _server = { [Symbol.asyncDispose]: () => store.stop() };
+  await using store = new KnownStore(dir.path, 2, WITH_FEW_PARTITIONS);
   await store.create();
   await store.reset();
   const name = `dn-${readIdentity(join(store.disks[0], "dn1")).node}`;
@@ -31,7 +31,7 @@ test.if(LONG).each([
   mkdirSync(join(store.disks[0], emptied));
   expect(await store.start()).toBeUndefined();
   await store.ok("replace", name);
-  await until(async () => (await store.run("doctor")).exit === 0, "the store is healthy", 60_000);
+  await until(async () => (await store.run("doctor")).exit === 0, "the store is healthy");
   expect(await store.changed()).toEqual([]);
   await store.expectCompleteListing();
   expect(await store.workingRevokedKeys()).toEqual([]);

@@ -4,6 +4,7 @@ import { cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { SqliteNodeStore } from "../../../src/adapters/storage/datanode/node-store.ts";
 import { readIdentity } from "../../../src/adapters/storage/files/identity.ts";
+import { RESERVE_FILE } from "../../../src/adapters/storage/files/reserve.ts";
 import { openConnection } from "../../../src/adapters/storage/sqlite/driver.ts";
 import { freePort } from "../../../src/tools/free-port.ts";
 import { builtBinary, bytesOf, until } from "../../support/harness.ts";
@@ -47,20 +48,23 @@ function freePages(directory: string): void {
   database.close();
 }
 
-export class KnownStore {
+export class KnownStore implements AsyncDisposable {
   readonly disks: readonly string[];
   readonly backup: readonly string[];
   readonly versions: Version[] = [];
   /** What was done and printed since the last reset, for the report of a failure. */
   transcript: string[] = [];
   readonly #root: string;
+  readonly #variables: Readonly<Record<string, string>>;
   readonly #revoked: S3Key[] = [];
   #flags: string[] = [];
   #s3: S3Caller;
   #server: SpawnedServer | undefined;
 
-  constructor(root: string, disks: number) {
+  /** `variables` are for the server. */
+  constructor(root: string, disks: number, variables: Readonly<Record<string, string>> = {}) {
     this.#root = root;
+    this.#variables = variables;
     this.disks = Array.from({ length: disks }, (_, index) => join(root, "live", `disk${index + 1}`));
     this.backup = [join(root, "backup"), "--backup-key", join(root, "key")];
   }
@@ -116,14 +120,17 @@ export class KnownStore {
     return response;
   }
 
-  /** Puts the undamaged files back. Without the fingerprints, a start does not check them as it checks a copy. */
+  /**
+   * Puts the undamaged files back. Without the fingerprints, a start does not check them as it checks a copy. The reserves are
+   * larger than all the rest, and servers create them again.
+   */
   async reset(): Promise<void> {
     await this.stop();
     this.transcript = [];
     rmSync(join(this.#root, "live"), { recursive: true });
     cpSync(join(this.#root, "undamaged"), join(this.#root, "live"), {
       recursive: true,
-      filter: (path) => basename(path) !== "place",
+      filter: (path) => !["place", RESERVE_FILE].includes(basename(path)),
     });
   }
 
@@ -135,7 +142,7 @@ export class KnownStore {
   async start(): Promise<string | undefined> {
     const root = { MINIO_ROOT_USER: ROOT_KEY.accessKey, MINIO_ROOT_PASSWORD: ROOT_KEY.secretKey };
     const server = spawnServer([builtBinary(), "server", ...this.disks, ...this.#flags, "--json"], {
-      env: { HOME: join(this.#root, "live", "home"), MINIO_BROWSER: "off", ...root },
+      env: { HOME: join(this.#root, "live", "home"), MINIO_BROWSER: "off", ...root, ...this.#variables },
       onLine: (line, stream) => stream === "stderr" && this.transcript.push(`server: ${line}`),
     });
     this.#server = server;
@@ -148,6 +155,10 @@ export class KnownStore {
 
   async stop(): Promise<void> {
     await this.#server?.[Symbol.asyncDispose]();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
   }
 
   async run(...args: string[]) {

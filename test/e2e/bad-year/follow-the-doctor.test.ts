@@ -20,8 +20,8 @@ const COUNT = NAMED?.length ?? Number(WANTED);
 const FULLNESS = 0.7;
 
 const STORAGES = [
-  { storage: "copies", flags: [], seed: SEED },
-  { storage: "4+2", flags: ["--storage", "4+2", "--direct-shards"], seed: SEED + 1 },
+  { storage: "copies", flags: ["--storage", "copies"], replicas: 3, seed: SEED },
+  { storage: "4+2", flags: [], replicas: 5, seed: SEED + 1 },
 ];
 
 async function fill(site: Site, client: CheckingClient): Promise<void> {
@@ -32,13 +32,13 @@ async function fill(site: Site, client: CheckingClient): Promise<void> {
 
 test.if(WITH_DISKS).each(STORAGES)(
   "an operator who follows the doctor gets a cluster with $storage through a bad year",
-  async ({ storage, flags, seed }) => {
+  async ({ storage, flags, replicas, seed }) => {
     note(`the same events again: QDFS_SEED=${SEED} QDFS_EVENTS='${WANTED}'`);
     const random = seededRandom(seed);
     const pick = (items) => items[Math.floor(random.unit() * items.length)];
     const take = (items) => items.splice(items.indexOf(pick(items)), 1)[0];
     await using site = await Site.create(flags, { QDFS_REPLACE_AFTER: `${REPLACE_AFTER_S}s` });
-    const [client, operator] = [new CheckingClient(site), new Operator(site)];
+    const [client, operator] = [new CheckingClient(site), new Operator(site, replicas)];
     const [first] = site.hosts;
     await operator.heals(first);
     await until(async () => (await first.machine.ok(["storage"])).includes(storage), `the cluster stores ${storage}`);

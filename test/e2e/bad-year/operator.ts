@@ -15,7 +15,11 @@ export function note(text: string): void {
 }
 
 export class Operator {
-  constructor(readonly site: Site) {}
+  /** `replicas` is the N of the cluster's quorum, and also the number of its SuperNodes. */
+  constructor(
+    readonly site: Site,
+    readonly replicas: number,
+  ) {}
 
   /** Waits until one finding of the doctor on this machine has all these words. */
   async learns(host: Host, ...words: readonly string[]): Promise<void> {
@@ -72,13 +76,14 @@ export class Operator {
     return exit === 0;
   }
 
-  /** Whether every disk has a DataNode, three SuperNodes vote, nothing moves, and all gateways pass their health check. */
+  /** Whether every disk has a DataNode, all SuperNodes vote, nothing moves, and all gateways pass their health check. */
   async #isSettled(host: Host): Promise<boolean> {
     for (const { machine } of this.site.hosts) if ((await statusOf(`${machine.s3}/minio/health/cluster`)) !== 200) return false;
     const { stdout } = await host.machine.run(["status", "--json"]);
     const { nodes = [], supernodes = [], quorum, rebalance } = JSON.parse(stdout.toString() || "{}");
     const voters = supernodes.filter(({ votes, state }) => votes && state === "up");
-    return nodes.length === this.site.bays.length && voters.length === 3 && quorum.n === 3 && rebalance === null;
+    const hasLayout = voters.length === this.replicas && quorum.n === this.replicas;
+    return nodes.length === this.site.bays.length && hasLayout && rebalance === null;
   }
 }
 

@@ -8,10 +8,13 @@ import { join } from "node:path";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { formatToken, tokenIn } from "../../../src/core/access/token.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { OtherSuperNode } from "../other-supernode.ts";
 import { RegisterLoad } from "../register-load.ts";
+
+useFewPartitions();
 
 const { QDFS_VARIANT } = process.env;
 /** One with short pauses. */

@@ -8,7 +8,8 @@ import { treeOf } from "../../../src/tools/file-trees.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import type { CommandResult } from "../../../src/tools/run-command.ts";
 import { ServerProcess } from "../../../src/tools/server-process.ts";
-import { builtBinary, putText, startCluster, textOf, until } from "../../support/harness.ts";
+import { PARTITIONS_OF_PROCESSES, WITH_FEW_PARTITIONS } from "../../support/few-partitions.ts";
+import { builtBinary, fails, putText, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 
 let cluster: LocalCluster;
@@ -112,6 +113,13 @@ test.concurrent("a data directory without its identity is not taken for a new on
   const copy = copyOfData("anonymous");
   writeFileSync(join(copy, "identity.json"), "");
   expect((await startNode(copy)).exit).toBe(Exit.LOCAL);
+});
+
+test.concurrent("tests can give a new cluster fewer partitions, but only a power of two", async () => {
+  await using few = await startCluster({ nodes: 1, quorum: "n=1,w=1,r=1", env: WITH_FEW_PARTITIONS });
+  expect((await few.status()).nodes).toMatchObject([{ partitions: PARTITIONS_OF_PROCESSES }]);
+  const args = ["supernode", "--port", "0", "--data", join(few.dir, "odd")];
+  expect((await fails(few, Exit.USAGE, args, { env: { QDFS_TEST_PARTITIONS: "48" } })).stderr).toContain("a power of two");
 });
 
 test("a port in use is reported", async () => {

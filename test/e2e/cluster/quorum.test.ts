@@ -5,7 +5,7 @@
 import { expect, test } from "bun:test";
 import { Exit } from "../../../src/core/base/errors.ts";
 import type { ClusterStatus, LocalCluster } from "../../../src/tools/local-cluster.ts";
-import { bytesOf, fails, putText, startCluster, textOf } from "../../support/harness.ts";
+import { bytesOf, fails, follow, putText, startCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 
 const MOVED_MS = 300_000;
@@ -97,41 +97,22 @@ test.if(LONG)("an adaptive quorum follows a load that turns from 95 % reads to 9
     quorum: "adaptive",
     superFlags: ["--adaptive-calm", "3s", "--adaptive-dwell", "5s", "-v"],
   });
-  const load = (gets: number, puts: number) =>
-    Promise.all(
-      [["get", gets] as const, ["put", puts] as const].map(([only, rate]) =>
-        cluster.ok(
-          [
-            "bench",
-            "--only",
-            only,
-            "--rate",
-            String(rate),
-            "--clients",
-            "2",
-            "--files",
-            "50",
-            "--size",
-            "1KiB",
-            "--duration",
-            "40s",
-          ],
-          { timeoutMs: 200_000 },
-        ),
-      ),
+  /** Sends gets and puts at these rates until the quorum has this W and R. */
+  const loadUntil = async (rates: { get: number; put: number }, w: number, r: number): Promise<ClusterStatus> => {
+    const shape = ["--clients", "2", "--files", "50", "--size", "1KiB", "--duration", "10m"];
+    const loads = Object.entries(rates).map(([only, rate]) =>
+      follow(cluster, ["bench", "--only", only, "--rate", String(rate), ...shape], () => {}),
     );
-  const at = (w: number, r: number) => (status: ClusterStatus) => {
-    const { quorum, rebalance } = status;
-    return quorum.w === w && quorum.r === r && rebalance === null;
+    try {
+      return await cluster.waitFor(({ quorum, rebalance }) => quorum.w === w && quorum.r === r && rebalance === null, MOVED_MS);
+    } finally {
+      await Promise.all(loads.map(({ kill }) => kill()));
+    }
   };
-  const reading = load(285, 15);
-  const moved = await cluster.waitFor(at(3, 1), MOVED_MS);
+  const moved = await loadUntil({ get: 285, put: 15 }, 3, 1);
   expect(moved.quorum).toMatchObject({ name: "adaptive", inForce: true });
   expect(Date.parse(String(moved.quorum.since))).toBeGreaterThan(0);
-  await reading;
-  const writing = load(15, 285);
-  const back = await cluster.waitFor(at(2, 2), MOVED_MS);
-  await writing;
+  const back = await loadUntil({ get: 15, put: 285 }, 2, 2);
   expect(Date.parse(String(back.quorum.since))).toBeGreaterThan(Date.parse(String(moved.quorum.since)));
   expect(cluster.supernode.stderr().match(/the quorum has changed/g)?.length ?? 0).toBeGreaterThanOrEqual(2);
 });

@@ -2,10 +2,13 @@
 import { expect, test } from "bun:test";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { builtBinary, until } from "../../support/harness.ts";
 import { BUCKET, untilSettled } from "../machine-objects.ts";
 import { refused, startedCluster, type, untilSuggested } from "../machine-runbooks.ts";
 import { TestNetwork, WITH_MACHINES } from "../machines.ts";
+
+useFewPartitions();
 
 /** Kills the DataNode of one disk, and empties it. The machine must end a SuperNode there itself. Returns the other servers. */
 function failDisk(machine, { processes }, disk) {

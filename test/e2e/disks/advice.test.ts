@@ -19,8 +19,11 @@
  *   qdfs server DIR --nodes, systemctl restart, helm upgrade
  */
 import { expect, test } from "bun:test";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { WITH_MACHINES } from "../machines.ts";
 import { AdvisedStore } from "./advised-store.ts";
+
+useFewPartitions();
 
 const slow = test.if(WITH_MACHINES);
 const SMALL_DISK = "mkdir d1; mount -t tmpfs -o size=200m none d1";

@@ -54,7 +54,7 @@ export class AdvisedStore implements AsyncDisposable {
     const flags = /^qdfs (server|up) /.test(command) ? "--gateways 1 --no-console --json" : "--json";
     const script = `${this.#prelude()}exec ${command.replace(/^qdfs/, this.machine.binary)} ${flags}`;
     const server = spawnServer<string>([...this.machine.entering, "sh", "-ec", script], {
-      env: { PATH: process.env.PATH, ...ROOT_ENV },
+      env: { PATH: process.env.PATH, ...this.machine.variables, ...ROOT_ENV },
       name: command,
     });
     this.commands.push(command);
@@ -97,8 +97,7 @@ export class AdvisedStore implements AsyncDisposable {
   }
 
   async untilBalanced(): Promise<void> {
-    const isBalanced = async () =>
-      JSON.parse((await this.shell("sleep 1; qdfs status --json || true")) || "{}").rebalance === null;
+    const isBalanced = async () => JSON.parse((await this.shell("qdfs status --json || true")) || "{}").rebalance === null;
     await until(isBalanced, "no data moves any more");
   }
 
@@ -117,8 +116,7 @@ export class AdvisedStore implements AsyncDisposable {
       last = await this.shell("qdfs doctor --json || true");
       if (process.env.QDFS_SHOW_LOGS) process.stderr.write(`${this.commands[0]}: ${what}? ${last}`);
       const { findings } = JSON.parse(last || "{}");
-      if (findings !== undefined && holds(findings)) return findings;
-      await Bun.sleep(2_000);
+      return findings !== undefined && holds(findings) && findings;
     };
     return await until(look, what).catch((error) => {
       throw new Error(`${error}\n${last}`);

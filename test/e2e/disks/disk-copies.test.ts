@@ -9,10 +9,13 @@ import { expect, test } from "bun:test";
 import { cpSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { putText, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { SEED } from "../../support/seed.ts";
 import { play, type Variant, variantOf } from "../disk-copies.ts";
+
+useFewPartitions();
 
 const { QDFS_VARIANT } = process.env;
 const VARIANTS = 30;

@@ -6,8 +6,11 @@ import { Exit } from "../../../src/core/base/errors.ts";
 import { MIB } from "../../../src/core/limits.ts";
 import { isShardName } from "../../../src/core/wire/stripe.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { bytesOf, fails, startCluster } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+
+useFewPartitions();
 
 const BYTES = bytesOf(16 * MIB);
 let cluster: LocalCluster;

@@ -5,15 +5,20 @@ import { join } from "node:path";
 import { freeAddress } from "../../../src/tools/bench/daemon.ts";
 import { eventually, RunningProcess } from "../../install/shell.ts";
 import { installed, manualConfigs } from "../../monitoring/promtool.ts";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { scratch } from "../../support/harness.ts";
 import { BUCKET, presign, StoredObjects, statusOf } from "../machine-objects.ts";
 import { ROOT_ENV, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { SeveralDisks } from "./several-disks.ts";
 
+useFewPartitions();
+
 const TOKEN = "token-of-the-test";
 const ENV = { ...ROOT_ENV, QDFS_METRICS_TOKEN: TOKEN };
 /** Every `for` of the rules, and every day of a forecast, lasts this long. So even the slowest alert gets its turn. */
 const WAIT_SEC = 20;
+/** The number of SuperNodes that three machines with two disks each get. */
+const SUPERNODES = 5;
 /** True throughout. */
 const NO_BACKUP = "The files of the store have no backup";
 const NO_REDUNDANCY = "If one more DataNode fails, some files cannot be read or written";
@@ -77,7 +82,7 @@ async function expectDashboard(prometheus: Prometheus, machines: readonly TestMa
       for (const query of queries) expect([title, (await prometheus.values(query)).some(Number.isFinite)]).toEqual([title, true]);
     // Nothing is counted once for each gateway.
     expect(await prometheus.values(panels.get("Free space")[0])).toHaveLength(2 * machines.length);
-    expect(await prometheus.values(panels.get("Memory")[0])).toHaveLength(4 * machines.length);
+    expect(await prometheus.values(panels.get("Memory")[0])).toHaveLength(3 * machines.length + SUPERNODES);
     expect(await prometheus.values('sum(qdfs_s3_requests_total{operation="PutObject"})')).toEqual([10 * machines.length + 1]);
   });
 }

@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { bytesOf, scratch, until } from "../../support/harness.ts";
 import { SEED } from "../../support/seed.ts";
 import { BUCKET, statusOf, untilSettled } from "../machine-objects.ts";
@@ -9,6 +10,8 @@ import { untilSuggested } from "../machine-runbooks.ts";
 import { TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { recordRequests } from "../s3-history.ts";
 import { SeveralDisks } from "./several-disks.ts";
+
+useFewPartitions();
 
 const TRASH = [900, 70_000, 300_000, 5_000_000].map((size, at) => ({
   path: `/${BUCKET}/deleted-${at}`,

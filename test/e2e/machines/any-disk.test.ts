@@ -1,11 +1,14 @@
 /** The further SuperNodes of a single machine: how they come and go, and that stale ones never lead. */
 import { expect, test } from "bun:test";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { builtBinary, until } from "../../support/harness.ts";
 import { RELEASE_0_7_0, releaseOf } from "../../support/old-release.ts";
 import { statusOf, untilSettled } from "../machine-objects.ts";
 import { refused, untilSuggested } from "../machine-runbooks.ts";
 import { TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { SeveralDisks } from "./several-disks.ts";
+
+useFewPartitions();
 
 const USUAL = ["data1/super", "data2/super.2", "data3/super.3"];
 

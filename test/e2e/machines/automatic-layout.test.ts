@@ -1,9 +1,12 @@
 /** Five SuperNodes on several machines, and `qdfs storage set auto` in a store that has three copies. */
 import { expect, test } from "bun:test";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { until } from "../../support/harness.ts";
 import { BUCKET, StoredObjects } from "../machine-objects.ts";
 import { type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { SeveralDisks } from "./several-disks.ts";
+
+useFewPartitions();
 
 async function votersOf(machine: TestMachine): Promise<string[]> {
   const { supernodes } = await machine.status();

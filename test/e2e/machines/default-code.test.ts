@@ -1,9 +1,12 @@
 /** What owners do with the erasure code that a store on four or six disks gets without a flag. */
-import { expect, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { bytesOf, until } from "../../support/harness.ts";
 import { BUCKET, presign, StoredObjects, statusOf } from "../machine-objects.ts";
 import { TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { SeveralDisks } from "./several-disks.ts";
+
+useFewPartitions();
 
 const numbers = (count: number): number[] => Array.from({ length: count }, (_, index) => index + 1);
 
@@ -11,25 +14,34 @@ for (const [disks, code] of [
   [4, "2+2"],
   [6, "4+2"],
 ] as const) {
-  for (const pair of numbers(disks).flatMap((second) => numbers(second - 1).map((first) => [first, second])))
-    test.if(WITH_MACHINES)(`${disks} disks keep all objects without the disks ${pair.join(" and ")}`, async () => {
-      await using network = await TestNetwork.create(1);
-      const store = await SeveralDisks.mount(network, disks);
-      const { machine, objects } = store;
+  // A store is as good as new after each replacement, so it serves for all pairs.
+  describe.if(WITH_MACHINES)(`${disks} disks`, () => {
+    let network: TestNetwork;
+    let store: SeveralDisks;
+    beforeAll(async () => {
+      network = await TestNetwork.create(1);
+      store = await SeveralDisks.mount(network, disks);
       await store.create();
+    });
+    afterAll(() => network?.[Symbol.asyncDispose]());
+
+    const pairs = numbers(disks).flatMap((second) => numbers(second - 1).map((first) => [first, second]));
+    test.each(pairs)("keep all objects without the disks %d and %d", async (first, second) => {
+      const { machine, objects } = store;
       expect(await machine.rows(["storage"])).toMatchObject([{ code, directShards: true }]);
       await machine.ok(["repair"]);
       await machine.ok(["storage", "set", code, "--drop-copies-after", "0s", "--until-done"]);
-      const names = await Promise.all(pair.map((disk) => store.nodeOn(disk)));
-      await store.takeAway(...pair);
-      for (const disk of pair) await store.insertNew(disk);
+      const names = [await store.nodeOn(first), await store.nodeOn(second)];
+      await store.takeAway(first, second);
+      for (const disk of [first, second]) await store.insertNew(disk);
       await machine.ok(["replace", ...names]);
       await store.untilWhole(disks === 4 ? 3 : 5);
-      await objects.putSome(machine);
+      for (const sizeBytes of [900, 70_000, 300_000]) expect(await objects.putIfRoom(machine, 1, sizeBytes)).toBe(true);
       await store.expectReadable();
       await machine.ok(["storage", "set", code, "--until-done"]);
       expect(await machine.ok(["storage"])).toContain("2 disks may fail without loss of data");
     });
+  });
 
   test.if(WITH_MACHINES)(`one of ${disks} disks can be drained after the command that the refusal prints`, async () => {
     await using network = await TestNetwork.create(1);

@@ -1,11 +1,14 @@
 /** Runs what the doctor prints when a disk of one machine has failed or is outdated. No step may bring back a revoked token. */
 import { expect, test } from "bun:test";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { until } from "../../support/harness.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
 import { BUCKET, statusOf } from "../machine-objects.ts";
 import { refused } from "../machine-runbooks.ts";
 import { ROOT_ENV, ROOT_KEY, TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { SeveralDisks } from "./several-disks.ts";
+
+useFewPartitions();
 
 const COPY = 9;
 
@@ -22,7 +25,6 @@ function withDisks(count: number, name: string, run: (store: SeveralDisks, mount
 async function advice({ machine }: SeveralDisks, words: string, start: string) {
   let report = "";
   const find = async (): Promise<string | undefined> => {
-    await Bun.sleep(1_000); // each look starts a process
     report = (await machine.run(["doctor"])).stdout.toString();
     return report.includes(words) ? report.match(/(?<=> )qdfs .*/g)?.find((line) => line.startsWith(start)) : undefined;
   };

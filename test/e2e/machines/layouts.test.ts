@@ -1,7 +1,10 @@
 /** The layouts of a store on several disks, and their recovery. tolerance.test.ts checks how many disks may fail. */
 import { expect, test } from "bun:test";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { SeveralDisks } from "./several-disks.ts";
+
+useFewPartitions();
 
 /** The first disks have the SuperNodes, so their loss is the worst case. */
 const firstDisks = (count: number): number[] => Array.from({ length: count }, (_, index) => index + 1);

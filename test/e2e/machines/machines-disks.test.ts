@@ -2,9 +2,12 @@
 import { expect, test } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { until } from "../../support/harness.ts";
 import { BUCKET, StoredObjects, untilSettled } from "../machine-objects.ts";
 import { SUBNETS, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
+
+useFewPartitions();
 
 /** The disks are mounted below `shelf`, so that they keep their files while they are not at their mount points. */
 async function disksOf(network: TestNetwork, machine: TestMachine, ...names: string[]) {

@@ -4,10 +4,13 @@ import { expect, test } from "bun:test";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PutBucketPolicyCommand, S3Client } from "@aws-sdk/client-s3";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { until } from "../../support/harness.ts";
 import { BUCKET, presign, statusOf, untilSettled } from "../machine-objects.ts";
 import { refused, startedCluster, type, untilSuggested } from "../machine-runbooks.ts";
 import { ROOT_KEY, SUBNETS, TestNetwork, WITH_MACHINES } from "../machines.ts";
+
+useFewPartitions();
 
 const readJson = (machine, path) => JSON.parse(readFileSync(join(machine.disks, path), "utf8"));
 const nodeOn = (machine, disk) => `dn-${readJson(machine, `${disk}/dn1/identity.json`).node}`;

@@ -4,10 +4,13 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statS
 import { join } from "node:path";
 import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { builtBinary, PATIENCE_MS, until } from "../../support/harness.ts";
 import { SEED } from "../../support/seed.ts";
 import { BUCKET, presign, StoredObjects, statusOf, untilSettled } from "../machine-objects.ts";
 import { newSecret, ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
+
+useFewPartitions();
 
 const ORDERS = ["123", "132", "213", "231", "312", "321"];
 const WITH_BUCKET = ["--bucket", BUCKET];

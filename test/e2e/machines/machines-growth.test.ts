@@ -7,10 +7,13 @@ import { seededRandom } from "../../../src/adapters/runtime/seeded-random.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { writeMoveRecord } from "../../../src/host/minio/migration-record.ts";
 import { MinioWriter } from "../../host/minio/writer.ts";
+import { PARTITIONS_OF_PROCESSES, useFewPartitions } from "../../support/few-partitions.ts";
 import { until } from "../../support/harness.ts";
 import { SEED } from "../../support/seed.ts";
 import { BUCKET, presign, StoredObjects, statusOf, untilSettled } from "../machine-objects.ts";
 import { ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
+
+useFewPartitions();
 
 const WITH_BUCKET = ["--bucket", BUCKET];
 const CAMERA = { accessKey: "camera-key", secretKey: "camera-secret" };
@@ -62,7 +65,7 @@ test.if(WITH_MACHINES)("one machine grows to three, and three to four, while a c
   await first.says("Waiting for those of node3");
   await Bun.sleep(6_000); // time for a migration that must not begin
   // The only copy stays where it is until three can be made.
-  expect((await node2.rows(["nodes"])).map(({ leads }) => leads)).toEqual([1_024, 0]);
+  expect((await node2.rows(["nodes"])).map(({ leads }) => leads)).toEqual([PARTITIONS_OF_PROCESSES, 0]);
   await node3.start(network.list(3)).ready;
   await untilSettled(node3, 3);
   expect(await writer.stop()).toBeGreaterThan(10);

@@ -2,9 +2,12 @@
 import { expect, test } from "bun:test";
 import { mkdirSync, renameSync } from "node:fs";
 import { join, relative } from "node:path";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { until } from "../../support/harness.ts";
 import { untilSettled } from "../machine-objects.ts";
 import { TestNetwork, WITH_MACHINES } from "../machines.ts";
+
+useFewPartitions();
 
 const SCREEN_LINES = 24;
 

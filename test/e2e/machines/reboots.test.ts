@@ -1,9 +1,12 @@
 /** The steps of docs/operations/runbooks.md for rebooting the machines of a cluster, on machines in namespaces. */
 import { expect, test } from "bun:test";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { until } from "../../support/harness.ts";
 import { BUCKET, statusOf } from "../machine-objects.ts";
 import { startedCluster, type } from "../machine-runbooks.ts";
 import { type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
+
+useFewPartitions();
 
 const isHealthy = async (machine: TestMachine): Promise<boolean> => (await machine.run(["doctor"])).exit === 0;
 

@@ -88,7 +88,6 @@ export class SeveralDisks {
   async untilWhole(superNodes: number): Promise<void> {
     let last = "";
     const isWhole = async (): Promise<boolean> => {
-      await Bun.sleep(500); // each look starts a process
       const { exit, stdout, stderr } = await this.machine.run(["status", "--json"]);
       last = `${stdout}${stderr}`;
       const { state, rebalance, supernodes = [] } = exit === 0 ? JSON.parse(stdout.toString()) : {};

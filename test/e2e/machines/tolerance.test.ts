@@ -2,10 +2,13 @@
 import { expect, test } from "bun:test";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { formatTolerance } from "../../../src/core/views/tolerance.ts";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { until } from "../../support/harness.ts";
 import { BUCKET, statusOf } from "../machine-objects.ts";
 import { TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { SeveralDisks } from "./several-disks.ts";
+
+useFewPartitions();
 
 const ANNA = { accessKey: "anna", secretKey: "annas-password" };
 /** With this many names, some are certain to be in a partition that has lost its quorum. */

@@ -1,10 +1,13 @@
 /** New stores lose as many disks as they allow under load, serve without them, and replace them without --accept-loss. */
 import { expect, test } from "bun:test";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { until } from "../../support/harness.ts";
 import { S3Caller } from "../../support/s3-caller.ts";
 import { BUCKET, presign, StoredObjects, statusOf, untilSettled } from "../machine-objects.ts";
 import { ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "../machines.ts";
 import { SeveralDisks } from "./several-disks.ts";
+
+useFewPartitions();
 
 const USER = { accessKey: "anna", secretKey: "the-secret-of-anna" };
 const WRITERS = 8;
