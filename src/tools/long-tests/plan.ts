@@ -58,10 +58,7 @@ export function isSearched(testFile: string): boolean {
 }
 
 /** These files run while no other file does. */
-export const EXCLUSIVE_FILES: readonly string[] = [
-  // An experiment pauses a DataNode for 90 % of the time. If it must share the rest, it cannot keep up with the puts.
-  "test/e2e/manual/readme.test.ts",
-];
+export const EXCLUSIVE_FILES: readonly string[] = [];
 
 export interface PermittedSkip {
   readonly file: string;

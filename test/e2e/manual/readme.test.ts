@@ -39,7 +39,14 @@ async function typed(script: string): Promise<Record<string, string>> {
 /** Enters a new clone, which is built already. test/install/npm.test.ts runs the real `npm start`. */
 const enterClone = (name: string): string => `mkdir ~/${name}; cd ~/${name}; ln -s "$DIST" dist`;
 
-const readme = (name: string): string => block(README, name).replace(/^npm start\n/, "dist/qdfs up");
+/** Nothing is measured here, so a benchmark ends after a number of operations. One that must last gets a low rate. */
+const lighter = (commands: string): string =>
+  commands.replaceAll(
+    /^qdfs bench --mix(?!.*--rate).*/gm,
+    (line) => `${line} ${line.includes("--duration") ? "--rate 50" : "--count 400"}`,
+  );
+
+const readme = (name: string): string => lighter(block(README, name)).replace(/^npm start\n/, "dist/qdfs up");
 
 /** Waits until the server that was started last has printed the words. Fails if it ends. */
 const awaitLine = (name: string, words: string): string =>
@@ -58,14 +65,16 @@ function carelessReader(name: string, blocks: readonly string[]): string {
     wait)`;
 }
 
-test.if(canRun && LONG)("README.md works from top to bottom, and typing it again elsewhere harms no file", async () => {
-  // start.test.ts types the last two blocks: the first as a part of its guide, and the second on three machines.
-  expect(blocksOf(README)).toEqual(["start", "example", "failure", "stop", "install", "server", "machines"]);
-  expect(block(README, "server")).toBe(block("docs/start/one-machine.md", "server"));
-  const type = (name: string): string => recorded(name, readme(name));
-  const store = `qdfs put -r "$ROOT/docs" /kept`;
-  const verify = `qdfs get -r /kept ~/kept; diff -r "$ROOT/docs" ~/kept; rm -r ~/kept`;
-  const said = await typed(`${enterClone("first")}
+test.concurrent.if(canRun && LONG)(
+  "README.md works from top to bottom, and typing it again elsewhere harms no file",
+  async () => {
+    // start.test.ts types the last two blocks: the first as a part of its guide, and the second on three machines.
+    expect(blocksOf(README)).toEqual(["start", "example", "failure", "stop", "install", "server", "machines"]);
+    expect(block(README, "server")).toBe(block("docs/start/one-machine.md", "server"));
+    const type = (name: string): string => recorded(name, readme(name));
+    const store = `qdfs put -r "$ROOT/docs" /kept`;
+    const verify = `qdfs get -r /kept ~/kept; diff -r "$ROOT/docs" ~/kept; rm -r ~/kept`;
+    const said = await typed(`${enterClone("first")}
     ${npmStart("start")}
     kill -INT $!; wait $!
     ${type("example")}
@@ -84,22 +93,28 @@ test.if(canRun && LONG)("README.md works from top to bottom, and typing it again
     ${verify}
     ${recorded("nodes", "~/.local/bin/qdfs nodes --json")}
     ${recorded("directory", "ls qdfs-data")}`);
-  for (const name of ["example", "failure"]) expectTranscript(textOf(README), name, said[name]);
-  expect(said.start).toContain("Created the new cluster");
-  expect(said.restart).toContain("Found the existing cluster");
-  expect(said.directory).not.toMatch(/supernode-|datanode-/);
-  for (const name of ["trial-start", "trial-example", "store-start", "store-example"])
-    expect(said[`beside-${name}`]).toMatch(/ADDRESS_IN_USE.*7000/);
-  expect(said["beside-store-example"].match(/WRONG_CLUSTER/g)).toHaveLength(3);
-  expect(said["beside-trial-example"].match(/ADDRESS_IN_USE/g)).toHaveLength(4);
-  expect(said.nodes.trim().split("\n")).toHaveLength(3);
-  expect(Object.values(said).join("\n")).not.toContain("a bug in qdfs");
-});
+    for (const name of ["example", "failure"]) expectTranscript(textOf(README), name, said[name]);
+    expect(said.start).toContain("Created the new cluster");
+    expect(said.restart).toContain("Found the existing cluster");
+    expect(said.directory).not.toMatch(/supernode-|datanode-/);
+    for (const name of ["trial-start", "trial-example", "store-start", "store-example"])
+      expect(said[`beside-${name}`]).toMatch(/ADDRESS_IN_USE.*7000/);
+    expect(said["beside-store-example"].match(/WRONG_CLUSTER/g)).toHaveLength(3);
+    expect(said["beside-trial-example"].match(/ADDRESS_IN_USE/g)).toHaveLength(4);
+    expect(said.nodes.trim().split("\n")).toHaveLength(3);
+    expect(Object.values(said).join("\n")).not.toContain("a bug in qdfs");
+  },
+);
 
-test.if(canRun && LONG)("the experiments print what their page shows", async () => {
+/** An experiment pauses this DataNode for 90 % of the time. If it had to share the rest, it could not keep up with the puts. */
+const PREFER_THIRD = "renice -n -19 $(ls /proc/$third/task) || true";
+
+test.concurrent.if(canRun && LONG)("the experiments print what their page shows", async () => {
   const blocks = blocksOf(EXPERIMENTS);
   const names = blocks.slice(blocks.indexOf("servers")); // start.test.ts types the earlier ones
-  const said = await typed(`PATH=$DIST:$PATH\n${names.map((name) => recorded(name, block(EXPERIMENTS, name))).join("\n")}\nwait`);
+  const type = (name: string): string =>
+    `${name === "slow" ? PREFER_THIRD : ""}\n${recorded(name, lighter(block(EXPERIMENTS, name)))}`;
+  const said = await typed(`PATH=$DIST:$PATH\n${names.map(type).join("\n")}\nwait`);
   for (const name of names) expectTranscript(textOf(EXPERIMENTS), name, said[name]);
   // A transcript only tells zero from other counts, so these check the numbers that the page's text depends on.
   expect(said.slow.match(/^(put|get) errors +0 +0 /gm), said.slow).toHaveLength(2);
