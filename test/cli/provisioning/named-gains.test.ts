@@ -2,11 +2,10 @@
  * After each step of a random history, real requests are sent with every secret that has ever existed. Whatever newly succeeds
  * must have been named by that step, and after an unchanged restart nothing may. QDFS_FUZZ_SEED selects other histories.
  */
-import { expect, spyOn, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Client } from "../../../src/client/client.ts";
 import { IF_CHANGED } from "../../../src/host/provisioning/run.ts";
 import { installClients } from "../../frontends/s3/clients/install.ts";
 import { LONG } from "../../support/long.ts";
@@ -28,11 +27,10 @@ const requestsIn = (bucket: string) => [
   ]),
 ];
 
-/** Only buckets with data count. A new gateway answers, so no step has to wait for caches. */
+/** Only buckets with data count. The caches are dropped first, so no step has to wait for them. */
 async function sendRequests(world: ChangedStore): Promise<Successes> {
-  const { s3, status } = world.store;
-  await s3.gateway.drain();
-  s3.gateway = await s3.serve();
+  const { s3, status, client } = world.store;
+  await client.dropCachedSettings();
   const requests = [["GET", "/minio/admin/v3/groups", "administrative"]];
   for (const bucket of ALL_BUCKETS) {
     const { length } = await world.listObjects(bucket);
@@ -63,9 +61,6 @@ const gainsIn = (said: readonly string[]) => said.filter((line) => / gains? (pub
 async function startHistory(seed: number) {
   const stack = new AsyncDisposableStack();
   const dir = stack.adopt(mkdtempSync(join(tmpdir(), "qdfs-gains-")), (path) => rmSync(path, { recursive: true }));
-  stack.use(spyOn(Client.prototype, "dropCachedSettings")).mockImplementation(function () {
-    return this.cacheGroup?.drop();
-  });
   const world = stack.use(new ChangedStore(seed, dir));
   const pick = <Item>(...items: Item[]): Item => world.file.pick(items);
   const counts = { named: 0, mc: 0 };

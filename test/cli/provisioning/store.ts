@@ -4,11 +4,9 @@ import { provisionAtStart } from "../../../src/cli/provisioning/at-start.ts";
 import { parseDeclaration } from "../../../src/cli/provisioning/declaration.ts";
 import { exportStore, formatChange, shownChange } from "../../../src/cli/provisioning/export.ts";
 import { parseSource } from "../../../src/cli/provisioning/source.ts";
-import { CacheGroup } from "../../../src/client/cluster/cache-group.ts";
 import { type ApplyOptions, applyDeclaration } from "../../../src/host/provisioning/apply.ts";
 import { runtime, startStore } from "../../host/backup/restore/store.ts";
 import { lightenClusters } from "../../support/light-clusters.ts";
-import { LONG } from "../../support/long.ts";
 import { patientClient } from "../../support/patient-client.ts";
 
 export const SECRETS = { ANNA_SECRET: "secret-of-anna", BERT_SECRET: "secret-of-bert", KEY_SECRET: "secret-of-the-key" };
@@ -21,13 +19,11 @@ export function declare(text: string, env: Record<string, string> = SECRETS) {
 
 export async function startProvisioned(options: Parameters<typeof startStore>[0] = {}) {
   await using stack = new AsyncDisposableStack();
-  // The long run has the partitions and the separate caches of a real store.
-  if (!LONG) stack.use(lightenClusters());
+  // test/e2e/commands/provision.test.ts has the partitions and the separate caches of a real store.
+  stack.use(lightenClusters());
   const store = stack.use(await startStore(options));
   const addresses = [store.address];
-  // With a cache group, a change need not wait a second.
-  const cacheGroup = new CacheGroup(runtime.random.hex(32), runtime.timers);
-  const client = await patientClient({ addresses, runtime, cacheGroup });
+  const client = await patientClient({ addresses, runtime });
   stack.defer(() => client.close());
   const target = administratorOf(client, addresses, runtime);
   const resources = stack.move();
