@@ -6,6 +6,8 @@ import { invalidValue, S3Error } from "./s3-error.ts";
 
 /** With this parameter, a GET of qdfs uses its key as it is, even if the bucket drops leading slashes. */
 export const EXACT_KEY = "qdfs-exact-key";
+/** The form of the IDs that qdfs gives to multipart uploads. */
+export const UPLOAD_ID = /^[0-9a-f]{16}$/;
 
 /** What a request is about: an object, or one of its versions. */
 export interface Target {

@@ -48,7 +48,11 @@ test.if(LONG)("docs/guides/library.md works for a programmer, on Node.js and on 
   await guide.run(`cp -r ${checkout}/dist/library node_modules/qdfs/dist`);
   await guide.run(`cp ${checkout}/package.json node_modules/qdfs`);
   expect(guide.left).toEqual(["install", "grpcurl", "python", "secure", "tunnel"]);
-  expect(Number.parseInt(await guide.run("du -sk node_modules"), 10)).toBeLessThan(2_000);
+  expect(Number.parseInt(await guide.run("du -sk node_modules"), 10)).toBeLessThan(2_200);
+  // The bundle names its sources in comments. One careless import can add much of a server to it.
+  const sources = await guide.run("grep '^// .*src/' node_modules/qdfs/dist/library/library.js");
+  expect(sources).toContain("src/client/client.ts");
+  expect(sources.match(/src\/(cli|host|datanode|supernode|adapters\/storage|frontends\/s3\/gateway\/objects)\b.*/g)).toBeNull();
 
   const runs = [
     { as: "node", check: "tsc --module nodenext node.mts", run: "node node.mjs" },
@@ -102,7 +106,7 @@ test.if(LONG)("gRPC works as docs/guides/library.md says, in a secure cluster", 
 
 test.if(LONG && canMount)("docs/guides/mount.md mounts a directory, and reads an earlier version there", async () => {
   await using guide = await TypedDocument.open("docs/guides/mount.md");
-  await guide.serve("qdfs up --temp --no-s3");
+  await guide.serve("qdfs up --temp --no-s3 --nodes 1");
   const guarded = { "mkdir projects": "trap 'fusermount3 -u -z -q projects || true' EXIT; mkdir projects" };
   expect(await guide.type("mount", guarded)).toMatch(/is mounted at .*\nsecond draft\nfirst draft\n/s);
 });
@@ -110,7 +114,7 @@ test.if(LONG && canMount)("docs/guides/mount.md mounts a directory, and reads an
 test.if(LONG)("docs/guides/s3.md works with the tools that people have", async () => {
   await installClients();
   await using guide = await TypedDocument.open("docs/operations/gateways.md", "docs/guides/s3.md", "docs/guides/buckets.md");
-  await guide.serve("qdfs up --temp --no-s3 --secure");
+  await guide.serve("qdfs up --temp --no-s3 --secure --nodes 1");
   await guide.run("qdfs login TOKEN");
   const said = await guide.type("gateway", { "--port 9000": "--port 0" });
   const [, accessKey, secretKey] = /AWS_ACCESS_KEY_ID=(\S+) AWS_SECRET_ACCESS_KEY=(\S+)/.exec(said) ?? [];

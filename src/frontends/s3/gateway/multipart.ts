@@ -29,7 +29,7 @@ import {
 import { type ObjectKey, withoutChecksums } from "../../s3-protocol/customer-key-content.ts";
 import { type KmsLabel, kmsLabelIn } from "../../s3-protocol/kms-label.ts";
 import { invalidValue, S3Error } from "../../s3-protocol/s3-error.ts";
-import { copySource, header, nameOf } from "../../s3-protocol/target.ts";
+import { copySource, header, nameOf, UPLOAD_ID } from "../../s3-protocol/target.ts";
 import { oneOf } from "../../s3-protocol/values.ts";
 import { xml } from "../../s3-protocol/xml.ts";
 import { aclHeaders } from "./acl.ts";
@@ -47,7 +47,6 @@ import { spelledAsSent } from "./upload-prefix.ts";
 export const ALGORITHM = "x-amz-checksum-algorithm";
 /** Header prefix for storing the preconditions of CreateMultipartUpload, which are checked when the upload completes. */
 export const CONDITION = "x-qdfs-upload-";
-export const UPLOAD_ID = /^[0-9a-f]{16}$/;
 
 export function uploadId(call: Call): string {
   const id = call.request.query.get("uploadId") ?? "";

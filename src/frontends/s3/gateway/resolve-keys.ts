@@ -10,9 +10,8 @@ import type { ClusterAccess, Owners } from "../../iam/owners.ts";
 import { storedAs, versionIfAny } from "../../s3-protocol/find-version.ts";
 import type { S3Request } from "../../s3-protocol/request.ts";
 import { asS3Error } from "../../s3-protocol/s3-error.ts";
-import { copySource, EXACT_KEY, nameOf, type Target } from "../../s3-protocol/target.ts";
+import { copySource, EXACT_KEY, nameOf, type Target, UPLOAD_ID } from "../../s3-protocol/target.ts";
 import type { RequestRecord } from "../log/request-record.ts";
-import { UPLOAD_ID } from "./multipart.ts";
 
 const SOURCE = "x-amz-copy-source";
 
