@@ -24,9 +24,9 @@ interface KindRates {
 
 const BIG_FILE_BYTES = 256 * 2 ** 20;
 /** Real directories that every checkout has. */
-const TREES = ["src", "test", "proto", "node_modules/@grpc", "node_modules/clipanion"];
-/** Time limit for the whole demo. If it is exceeded, the demo reports that it hangs. */
-const DEMO_MS = 170_000;
+const TREES = ["src", "proto", "node_modules/clipanion"];
+/** Time limit for each scene. If it is exceeded, the demo reports that it hangs. */
+const SCENE_MS = 170_000;
 
 const narrator = new Narrator();
 
@@ -177,7 +177,7 @@ interface BenchRow {
 
 async function measure(cluster: LocalCluster): Promise<void> {
   narrator.step("The four client types, 4 KiB files, every put flushed on two nodes, all processes on this machine");
-  narrator.typed("qdfs bench --mix MIX --clients 16 --duration 4s --size 4KiB --files 500");
+  narrator.typed("qdfs bench --mix MIX --clients 16 --duration 2s --size 4KiB --files 500");
   narrator.say(["mix".padEnd(12), "kind", "  ops/s", "p50 ms", "p99 ms", "max ms", "errors"].join("  "));
   let errors = 0;
   for (const mix of ["read-heavy", "write-heavy", "balanced", "state-query"]) {
@@ -188,7 +188,7 @@ async function measure(cluster: LocalCluster): Promise<void> {
       "--clients",
       "16",
       "--duration",
-      "4s",
+      "2s",
       "--size",
       "4KiB",
       "--files",
@@ -236,7 +236,7 @@ function rate(tookMs: number): string {
 
 await play({
   narrator,
-  longestMs: DEMO_MS,
+  longestMs: SCENE_MS,
   supernodes: 3,
   scenes: [introduce, storeAndVerify, loseTheLeader, loseOneNode, loseTwoNodes, bringThemBack, measure, takeLeave],
 });

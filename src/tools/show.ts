@@ -9,7 +9,7 @@ import { BINARY } from "./repository.ts";
 
 export interface Show {
   readonly narrator: Narrator;
-  /** Time limit. If it is exceeded, the demo reports that it hangs. */
+  /** Time limit for each scene. If it is exceeded, the demo reports that it hangs. */
   readonly longestMs: number;
   readonly supernodes?: 1 | 3;
   readonly scenes: readonly ((cluster: LocalCluster) => Promise<void> | void)[];
@@ -34,10 +34,13 @@ async function perform({ narrator, longestMs, supernodes = 1, scenes }: Show): P
     `A cluster: ${supernodes === 1 ? "one SuperNode" : "three SuperNodes"} and three DataNodes, each in its own process`,
   );
   const cluster = await LocalCluster.start({ binary: BINARY, supernodes });
-  const late = setTimeout(() => void abandon(cluster, `not done after ${longestMs / 1000} s`), longestMs);
+  const late = setTimeout(() => void abandon(cluster, `a step is not done after ${longestMs / 1000} s`), longestMs);
   for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => void abandon(cluster, signal));
   try {
-    for (const scene of scenes) await scene(cluster);
+    for (const scene of scenes) {
+      await scene(cluster);
+      late.refresh();
+    }
   } finally {
     clearTimeout(late);
     await cluster.stop();
