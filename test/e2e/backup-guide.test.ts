@@ -22,75 +22,79 @@ async function missedTime(): Promise<string> {
   return new Date().toISOString().slice(11, 16);
 }
 
-test.if(WITH_MACHINES)("a machine is lost, and its programs continue on a new one with their data and keys", async () => {
-  using disk = scratch();
-  await using network = await TestNetwork.create(2);
-  const [lost, next] = network.machines;
-  const keyFile = join(disk.path, "backup.key");
-  const typed = (name: string) =>
-    block("docs/operations/backup.md", name)
-      .replaceAll("/mnt/backup", disk.path)
-      .replace("~/backup.key", keyFile)
-      .replace(" /data", ` ${network.mount}/data`);
-  const serverArguments = (name: string) =>
-    typed(name)
-      .replace(/.*qdfs server /, "")
-      .trim()
-      .split(" ");
-  const type = async (machine: TestMachine, name: string) => {
-    const { exit, stdout: said } = await machine.exec([
-      "sh",
-      "-ec",
-      `exec 2>&1; PATH=${dirname(builtBinary())}:$PATH; ${typed(name)}`,
-    ]);
-    if (process.env.QDFS_SHOW_LOGS) process.stderr.write(`$ ${typed(name)}${said}`);
-    expect(exit, said.toString()).toBe(0);
-    expectTranscript(PAGE, name, said.toString().replaceAll(keyFile, "/root/backup.key").replaceAll(disk.path, "/mnt/backup"));
-  };
+// This test and the next one wait for the clock.
+test.concurrent.if(WITH_MACHINES)(
+  "a machine is lost, and its programs continue on a new one with their data and keys",
+  async () => {
+    using disk = scratch();
+    await using network = await TestNetwork.create(2);
+    const [lost, next] = network.machines;
+    const keyFile = join(disk.path, "backup.key");
+    const typed = (name: string) =>
+      block("docs/operations/backup.md", name)
+        .replaceAll("/mnt/backup", disk.path)
+        .replace("~/backup.key", keyFile)
+        .replace(" /data", ` ${network.mount}/data`);
+    const serverArguments = (name: string) =>
+      typed(name)
+        .replace(/.*qdfs server /, "")
+        .trim()
+        .split(" ");
+    const type = async (machine: TestMachine, name: string) => {
+      const { exit, stdout: said } = await machine.exec([
+        "sh",
+        "-ec",
+        `exec 2>&1; PATH=${dirname(builtBinary())}:$PATH; ${typed(name)}`,
+      ]);
+      if (process.env.QDFS_SHOW_LOGS) process.stderr.write(`$ ${typed(name)}${said}`);
+      expect(exit, said.toString()).toBe(0);
+      expectTranscript(PAGE, name, said.toString().replaceAll(keyFile, "/root/backup.key").replaceAll(disk.path, "/mnt/backup"));
+    };
 
-  await lost.start(serverArguments("new-server")).ready;
-  await lost.ok(["bucket", "create", "photos", "--versions", "on"]);
-  const [, secretKey] = /AWS_SECRET_ACCESS_KEY='?([^\s']+)/.exec(
-    await lost.ok(["user", "add", "viewer", "--policy", "readonly"]),
-  );
-  const large = bytesOf(9_000_000);
-  await photosAt(lost).write("2025/cat.jpg", large, { type: "image/x-cat" });
-  await photosAt(lost).write("notes.txt", "one");
-  expect(await lost.ok(["doctor"])).toContain("no backup of the files is recorded");
-  await type(lost, "first-backup");
-  for (const { variables } of network.machines) Object.assign(variables, { QDFS_BACKUP_KEY_FILE: keyFile, TZ: "UTC" });
-  await photosAt(lost).write("notes.txt", "two");
-  await type(lost, "next-backup");
-  await photosAt(lost).write("notes.txt", "three");
+    await lost.start(serverArguments("new-server")).ready;
+    await lost.ok(["bucket", "create", "photos", "--versions", "on"]);
+    const [, secretKey] = /AWS_SECRET_ACCESS_KEY='?([^\s']+)/.exec(
+      await lost.ok(["user", "add", "viewer", "--policy", "readonly"]),
+    );
+    const large = bytesOf(9_000_000);
+    await photosAt(lost).write("2025/cat.jpg", large, { type: "image/x-cat" });
+    await photosAt(lost).write("notes.txt", "one");
+    expect(await lost.ok(["doctor"])).toContain("no backup of the files is recorded");
+    await type(lost, "first-backup");
+    for (const { variables } of network.machines) Object.assign(variables, { QDFS_BACKUP_KEY_FILE: keyFile, TZ: "UTC" });
+    await photosAt(lost).write("notes.txt", "two");
+    await type(lost, "next-backup");
+    await photosAt(lost).write("notes.txt", "three");
 
-  await lost.stop();
-  const server = lost.start([...serverArguments("scheduled").slice(0, -1), await missedTime(), "--public-metrics"]);
-  await server.says("the backup has ");
-  expect(server.log()).toContain("the backup has succeeded");
-  expect(await lost.ok(["doctor"])).toMatch(/backup to \S+store, daily at \d\d:\d\d: the last success was/);
-  expect(await metricsOf(lost)).toMatch(AGE);
-  await lost.crash();
-  lost.wipe();
+    await lost.stop();
+    const server = lost.start([...serverArguments("scheduled").slice(0, -1), await missedTime(), "--public-metrics"]);
+    await server.says("the backup has ");
+    expect(server.log()).toContain("the backup has succeeded");
+    expect(await lost.ok(["doctor"])).toMatch(/backup to \S+store, daily at \d\d:\d\d: the last success was/);
+    expect(await metricsOf(lost)).toMatch(AGE);
+    await lost.crash();
+    lost.wipe();
 
-  await type(next, "check-backup");
-  // The new server has the old flags, and must not back up its empty store.
-  await next.start(serverArguments("scheduled")).says("the backup has failed");
-  expect(readdirSync(join(disk.path, "store/generations"))).toHaveLength(3);
-  await type(next, "restore-all");
-  const asViewer = photosAt(next, { accessKey: "viewer", secretKey });
-  await until(() => asViewer.exists("notes.txt").catch(() => false), "the gateway knows the user");
-  expect(large.equals(await asViewer.file("2025/cat.jpg").bytes())).toBe(true);
-  expect((await asViewer.stat("2025/cat.jpg")).type).toBe("image/x-cat");
-  await expect(asViewer.write("notes.txt", "four")).rejects.toMatchObject({ code: "AccessDenied" });
-  expect(await next.ok(["cat", ...[1, 2, 3].map((version) => `/photos/notes.txt@${version}`)])).toBe("onetwothree");
-  expect(await problemsOf(next)).toMatchObject([{ kind: "backup-failed", severity: "warning" }]);
-  await type(next, "take-over");
-  expect(await problemsOf(next)).toEqual([]);
-  await type(next, "restore-part");
-  expect(await next.ok(["ls", "-r", "/recovered"])).toContain("cat.jpg");
-});
+    await type(next, "check-backup");
+    // The new server has the old flags, and must not back up its empty store.
+    await next.start(serverArguments("scheduled")).says("the backup has failed");
+    expect(readdirSync(join(disk.path, "store/generations"))).toHaveLength(3);
+    await type(next, "restore-all");
+    const asViewer = photosAt(next, { accessKey: "viewer", secretKey });
+    await until(() => asViewer.exists("notes.txt").catch(() => false), "the gateway knows the user");
+    expect(large.equals(await asViewer.file("2025/cat.jpg").bytes())).toBe(true);
+    expect((await asViewer.stat("2025/cat.jpg")).type).toBe("image/x-cat");
+    await expect(asViewer.write("notes.txt", "four")).rejects.toMatchObject({ code: "AccessDenied" });
+    expect(await next.ok(["cat", ...[1, 2, 3].map((version) => `/photos/notes.txt@${version}`)])).toBe("onetwothree");
+    expect(await problemsOf(next)).toMatchObject([{ kind: "backup-failed", severity: "warning" }]);
+    await type(next, "take-over");
+    expect(await problemsOf(next)).toEqual([]);
+    await type(next, "restore-part");
+    expect(await next.ok(["ls", "-r", "/recovered"])).toContain("cat.jpg");
+  },
+);
 
-test.if(WITH_MACHINES)("a secure cluster of three machines makes each backup once", async () => {
+test.concurrent.if(WITH_MACHINES)("a secure cluster of three machines makes each backup once", async () => {
   using disk = scratch();
   await using network = await TestNetwork.create(3);
   const [first, , third] = network.machines;
@@ -115,15 +119,18 @@ test.if(WITH_MACHINES)("a secure cluster of three machines makes each backup onc
   expect(await metricsOf(third)).toMatch(AGE);
 });
 
-test.if(WITH_MACHINES)("a missing backup disk stops no server, and the failure is remembered after a restart", async () => {
-  await using network = await TestNetwork.create(1);
-  const [machine] = network.machines;
-  const args = [`${network.mount}/data`, "--bucket", "photos"];
-  await machine.start([...args, "--backup-to", `${network.mount}/usb`]).says("the backup has failed");
-  await photosAt(machine).write("a", "one");
-  expect(readdirSync(machine.disks)).toEqual(["data"]);
-  await machine.stop();
-  await machine.start(args).ready;
-  expect(await photosAt(machine).file("a").text()).toBe("one");
-  expect(await problemsOf(machine)).toMatchObject([{ kind: "backup-failed" }]);
-});
+test.concurrent.if(WITH_MACHINES)(
+  "a missing backup disk stops no server, and the failure is remembered after a restart",
+  async () => {
+    await using network = await TestNetwork.create(1);
+    const [machine] = network.machines;
+    const args = [`${network.mount}/data`, "--bucket", "photos"];
+    await machine.start([...args, "--backup-to", `${network.mount}/usb`]).says("the backup has failed");
+    await photosAt(machine).write("a", "one");
+    expect(readdirSync(machine.disks)).toEqual(["data"]);
+    await machine.stop();
+    await machine.start(args).ready;
+    expect(await photosAt(machine).file("a").text()).toBe("one");
+    expect(await problemsOf(machine)).toMatchObject([{ kind: "backup-failed" }]);
+  },
+);

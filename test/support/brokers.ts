@@ -2,7 +2,7 @@
 import type { BrokerKind } from "../../src/tools/brokers/broker.ts";
 import { LONG, MUST_NOT_SKIP } from "./long.ts";
 
-/** Whether the tests with this broker run. Each of them must call the kind's `install` first. */
+/** Whether the tests with this broker run. The kind's `install` must be called before them. */
 export function hasBroker(kind: BrokerKind): boolean {
   if (!LONG) return false;
   if (MUST_NOT_SKIP || kind.isInstalled()) return true;

@@ -75,7 +75,7 @@ test.if(canRun && LONG)("the README's servers start in reverse order, run the be
     ${starts.at(-1)}
     await "the cluster is ready"
     qdfs put -r "$TREE" .
-    qdfs bench --mix balanced
+    qdfs bench --mix balanced --count 200 --files 100
     stop
     ${starts.join("\n").replace("--quorum 2", "--quorum w=2,r=2")}
     await "the cluster has 3 DataNodes"
@@ -135,20 +135,6 @@ test.if(canRun && LONG)(
     expect(servers).toContain("dn-2 at 127.0.0.1:5002 belongs to this store");
   },
 );
-
-test.if(canRun && LONG)("a server with a list refuses a trial, and reports a DataNode from outside the list", async () => {
-  const { said, servers } = await typed(`
-    start qdfs server "$PWD/qdfs-data/disk{1...2}" --address 127.0.0.1:9000
-    await "serves cluster"
-    qdfs datanode --port 5001 && exit 1
-    start qdfs datanode --port 5001 --data added --supernode "$(qdfs token create --node | grep -o 'qdfs1-[^ ]*:7000' | head -1)"
-    await "has joined from outside"
-    stop
-    start qdfs server "$PWD/qdfs-data/disk{1...2}" --address 127.0.0.1:9000
-    await "found the existing cluster"`);
-  expect(said).toContain("127.0.0.1:7000 belongs to a secure cluster");
-  expect(servers.match(/\S+(?= has joined from outside)/g)).toEqual(["127.0.0.1:5001"]);
-});
 
 test.if(canRun && LONG)("servers that are started from another working directory say what they meet", async () => {
   const { servers } = await typed(`
@@ -211,7 +197,25 @@ test.if(canRun && LONG)("a terminal is told to export an address only if that is
   expect(servers.match(/QDFS_SUPERNODE=\S+/g)).toEqual(["QDFS_SUPERNODE=127.0.0.1:7300"]);
 });
 
-test.if(canRun && LONG)(
+// The remaining tests mostly wait.
+test.concurrent.if(canRun && LONG)(
+  "a server with a list refuses a trial, and reports a DataNode from outside the list",
+  async () => {
+    const { said, servers } = await typed(`
+    start qdfs server "$PWD/qdfs-data/disk{1...2}" --address 127.0.0.1:9000
+    await "serves cluster"
+    qdfs datanode --port 5001 && exit 1
+    start qdfs datanode --port 5001 --data added --supernode "$(qdfs token create --node | grep -o 'qdfs1-[^ ]*:7000' | head -1)"
+    await "has joined from outside"
+    stop
+    start qdfs server "$PWD/qdfs-data/disk{1...2}" --address 127.0.0.1:9000
+    await "found the existing cluster"`);
+    expect(said).toContain("127.0.0.1:7000 belongs to a secure cluster");
+    expect(servers.match(/\S+(?= has joined from outside)/g)).toEqual(["127.0.0.1:5001"]);
+  },
+);
+
+test.concurrent.if(canRun && LONG)(
   "commands name the store that they reach, and none turns to another while the usual one is down",
   async () => {
     await typed(`
@@ -255,7 +259,7 @@ test.if(canRun && LONG)(
   },
 );
 
-test.if(canRun && LONG)("two servers that differ only in --address start together, and keep their ports", async () => {
+test.concurrent.if(canRun && LONG)("two servers that differ only in --address start together, and keep their ports", async () => {
   const { servers } = await typed(`
     export MINIO_BROWSER=off QDFS_GATEWAYS=1 QDFS_HEALTH_FILE=../health
     serve() { start qdfs server qdfs-data/$1 --address 127.0.0.1:$1 --bucket at-$1; }

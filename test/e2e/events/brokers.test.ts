@@ -1,5 +1,5 @@
 /** `qdfs server` notifies each kind of real broker, through an outage of the broker and through its own crashes. */
-import { expect, test } from "bun:test";
+import { beforeAll, expect, test } from "bun:test";
 import { copyFileSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import {
@@ -87,11 +87,16 @@ async function addBucket(s3: S3Caller, kind: BrokerKind): Promise<void> {
   expect(answer.status, await answer.text()).toBe(200);
 }
 
-for (const kind of BROKER_KINDS) {
-  const runs = hasBroker(kind);
+const available = BROKER_KINDS.filter(hasBroker);
 
-  test.if(runs)(`${kind.title} gets every event in each object's order, despite an outage and two crashes of qdfs`, async () => {
-    await kind.install();
+beforeAll(async () => {
+  for (const kind of available) await kind.install();
+});
+
+// After each crash, the next gateway waits for the lease of the last one.
+for (const kind of BROKER_KINDS) {
+  const title = `${kind.title} gets every event in each object's order, despite an outage and two crashes of qdfs`;
+  test.concurrent.if(available.includes(kind))(title, async () => {
     await using broker = await kind.start(newDir());
     const [root, changes] = [newDir(), new Changes(kind, broker)];
 
@@ -125,24 +130,28 @@ for (const kind of BROKER_KINDS) {
 
     expect([first, second, third].map((server) => server.log() + JSON.stringify(server.rows)).join()).not.toContain(SECRET);
   });
+}
 
-  test.if(runs)(`${kind.title} gets events over TLS, but only once its authority is in certs/CAs`, async () => {
-    await kind.install();
-    const [root, certificates, certificate] = [newDir(), newDir(), makeCertificate(newDir())];
-    await using broker = await kind.start(newDir(), certificate);
-    const changes = new Changes(kind, broker);
-    {
-      await using wary = await startStore(root, kind, broker, ["--certs-dir", certificates]);
-      await addBucket(wary.s3, kind);
-      await changes.make(wary.s3, 1);
-      await wary.says("notifications are waiting");
-      expect(wary.log()).toMatch(/self.signed certificate/i);
-      expect(wary.log()).not.toContain(SECRET);
-      expect(await broker.take()).toEqual([]);
-    }
-    mkdirSync(join(certificates, "CAs"));
-    copyFileSync(certificate.certFile, join(certificates, "CAs/broker.crt"));
-    await using _trusting = await startStore(root, kind, broker, ["--certs-dir", certificates]);
-    await changes.expectAllArrive();
-  });
+for (const kind of BROKER_KINDS) {
+  test.if(available.includes(kind))(
+    `${kind.title} gets events over TLS, but only once its authority is in certs/CAs`,
+    async () => {
+      const [root, certificates, certificate] = [newDir(), newDir(), makeCertificate(newDir())];
+      await using broker = await kind.start(newDir(), certificate);
+      const changes = new Changes(kind, broker);
+      {
+        await using wary = await startStore(root, kind, broker, ["--certs-dir", certificates]);
+        await addBucket(wary.s3, kind);
+        await changes.make(wary.s3, 1);
+        await wary.says("notifications are waiting");
+        expect(wary.log()).toMatch(/self.signed certificate/i);
+        expect(wary.log()).not.toContain(SECRET);
+        expect(await broker.take()).toEqual([]);
+      }
+      mkdirSync(join(certificates, "CAs"));
+      copyFileSync(certificate.certFile, join(certificates, "CAs/broker.crt"));
+      await using _trusting = await startStore(root, kind, broker, ["--certs-dir", certificates]);
+      await changes.expectAllArrive();
+    },
+  );
 }

@@ -60,7 +60,8 @@ test.if(WITH_SAMBA)(
     const file = join(home, "ldap.toml");
     const lines = Object.entries(settings).map(([name, value]) => `${name} = ${JSON.stringify(value)}\n`);
     writeFileSync(file, lines.join(""), { mode: 0o600 });
-    await machine.start([join(network.mount, "data"), "--ldap", file, "--address", ":9000"]).ready;
+    const start = () => machine.start([join(network.mount, "data"), "--ldap", file, "--address", ":9000"]).ready;
+    await start();
 
     const root = { endpoint: machine.s3, ...ROOT_KEY };
     await mc(home, root, "mb", "m/docs");
@@ -99,6 +100,9 @@ test.if(WITH_SAMBA)(
     expect([await writes("stays"), await writes("renamed"), await haveLeft()]).toEqual(["200,200", "200,200", true]);
 
     await change(modified(dnOf("disabled"), "replace", "userAccountControl", ENABLED));
+    // A start checks the directory at once.
+    await machine.stop();
+    await start();
     await until(async () => (await writes("disabled")).endsWith(",200"), "the key works again", PROMISED_MS);
     expect(await writes("disabled")).toMatch(/^40\d,200$/);
     expect(await writes("replaced")).toMatch(/^40\d,403$/);

@@ -17,8 +17,8 @@ import { LONG } from "../../support/long.ts";
 import { codeFrom } from "../../support/refusal.ts";
 
 /** Without a pause, the load takes all processors for as long as the test lasts. */
-const PAUSE_MS = LONG ? 0 : 40;
-const OPERATIONS_PER_STEP = LONG ? 200 : 40;
+const PAUSE_MS = 20;
+const OPERATIONS_PER_STEP = 200;
 
 /** Writes and reads files of its own until it is ended. Every operation must succeed. */
 class SteadyLoad {
