@@ -7,13 +7,10 @@ import { stripQuotes } from "../../core/base/text.ts";
 import { DAY_MS, parseSeconds } from "../../core/base/units.ts";
 import { AUDIT_WEBHOOK_DEFAULTS, type AuditWebhookOptions } from "../../frontends/s3/log/audit-webhook/options.ts";
 import type { Environment } from "../../host/local/small-file.ts";
-import { isOff } from "./s3-access.ts";
+import { DEFAULT_TARGET, isSwitchedOff, isSwitchedOn } from "../../host/minio/setting-words.ts";
 
 const PREFIX = "MINIO_AUDIT_WEBHOOK_";
 const ENABLE = /^MINIO_AUDIT_WEBHOOK_ENABLE(_.+)?$/;
-const ON = /^(on|true|t|1|enabled)$/i;
-/** MinIO's name for the target whose variables have no suffix. */
-const DEFAULT_TARGET = "_";
 
 export interface MinioAudit {
   /** Use them only if there are no problems. */
@@ -36,8 +33,8 @@ export function minioAuditOf(env: Environment, onRead?: (variable: string) => vo
       const suffix = enable.slice(`${PREFIX}ENABLE`.length);
       const text = (setting: string): string => read(PREFIX + setting + suffix);
       const refuse = (setting: string, why: string): void => void problems.push(`${PREFIX}${setting}${suffix} ${why}`);
-      if (ON.test(text("ENABLE"))) return webhookOf(suffix.slice(1) || DEFAULT_TARGET, { text, refuse });
-      if (text("ENABLE") !== "" && !isOff(text("ENABLE"))) refuse("ENABLE", "must be on or off");
+      if (isSwitchedOn(text("ENABLE"))) return webhookOf(suffix.slice(1) || DEFAULT_TARGET, { text, refuse });
+      if (text("ENABLE") !== "" && !isSwitchedOff(text("ENABLE"))) refuse("ENABLE", "must be on or off");
       return [];
     });
   return { webhooks, problems };

@@ -5,11 +5,12 @@ import { QdfsError } from "../../core/base/errors.ts";
 import { KEY_IN_VARIABLE, KMS_VARIABLE, kmsKeyNameIn, requireKmsKey } from "../../core/base/minio-kms-key.ts";
 import { HOW_TO_ENCRYPT } from "../../core/cluster/levels/encryption.ts";
 import { type Environment, secretOfVariable } from "../../host/local/small-file.ts";
+import { isSwitchedOff } from "../../host/minio/setting-words.ts";
 import type { Directory } from "../../host/supervisor/machines/directories.ts";
 import { asDataDirFailure, clusterRootOf, isServerDirectory } from "../../host/supervisor/up-directory.ts";
 import { type EncryptionFlags, keyFilesOf } from "../flags/encryption-flags.ts";
 import type { Output } from "../output/output.ts";
-import { isOff, minioSecretFile, withoutImageDefaults } from "./s3-access.ts";
+import { minioSecretFile, withoutImageDefaults } from "./s3-access.ts";
 
 export const KMS_VARIABLES = [KMS_VARIABLE, "MINIO_KMS_SECRET_KEY_FILE", "MINIO_KMS_AUTO_ENCRYPTION"] as const;
 const [, FILE_VARIABLE, AUTO_VARIABLE] = KMS_VARIABLES;
@@ -32,7 +33,7 @@ export interface Encryption {
 /** @throws QdfsError BAD_USAGE, LOCAL_FILE */
 export function minioKmsOf(all: Environment): MinioKms | undefined {
   const env = withoutImageDefaults(all);
-  const [value, fileName, auto] = KMS_VARIABLES.map((name) => (isOff(env[name]) ? undefined : env[name] || undefined));
+  const [value, fileName, auto] = KMS_VARIABLES.map((name) => (isSwitchedOff(env[name]) ? undefined : env[name] || undefined));
   const file = minioSecretFile(fileName);
   const text = secretOfVariable(KMS_VARIABLE, { [KMS_VARIABLE]: value, [FILE_VARIABLE]: file });
   const isRequired = auto !== undefined;

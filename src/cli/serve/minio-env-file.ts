@@ -5,7 +5,8 @@ import { KMS_VARIABLE } from "../../core/base/minio-kms-key.ts";
 import { stripQuotes } from "../../core/base/text.ts";
 import { localFailure } from "../../host/local/local-failure.ts";
 import { type Environment, readSmallFile } from "../../host/local/small-file.ts";
-import { isOff, MINIO_KEY_VARIABLES, minioSecretFile, withoutImageDefaults } from "./s3-access.ts";
+import { isSwitchedOff } from "../../host/minio/setting-words.ts";
+import { MINIO_KEY_VARIABLES, minioSecretFile, withoutImageDefaults } from "./s3-access.ts";
 
 const ASSIGNMENT = /^(?:export\s+)?([\w.-]+)\s*=\s*([^\0]*)$/;
 
@@ -16,7 +17,7 @@ const ASSIGNMENT = /^(?:export\s+)?([\w.-]+)\s*=\s*([^\0]*)$/;
  */
 export function readMinioEnvFile(env: Environment): Record<string, string> {
   const named = stripQuotes(withoutImageDefaults(env).MINIO_CONFIG_ENV_FILE ?? "");
-  if (named === "" || isOff(named)) return {};
+  if (named === "" || isSwitchedOff(named)) return {};
   const file = minioSecretFile(named) ?? named;
   if (!existsSync(file) && findClosedDirectory(file) === undefined)
     throw localFailure(named, "MINIO_CONFIG_ENV_FILE names this file, but it cannot be found", "mount it, or unset the variable");

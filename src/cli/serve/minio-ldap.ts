@@ -11,8 +11,8 @@ import {
 } from "../../frontends/iam/ldap/filters.ts";
 import { normalDn } from "../../frontends/iam/policy/dn.ts";
 import { type Environment, secretOfVariable } from "../../host/local/small-file.ts";
+import { isSwitchedOff, isSwitchedOn } from "../../host/minio/setting-words.ts";
 import { attempt, type OnProblem, throwProblem } from "./minio-problems.ts";
-import { isOff } from "./s3-access.ts";
 import { sessionMsMaxOf } from "./sign-in-settings.ts";
 
 const PREFIX = "MINIO_IDENTITY_LDAP_";
@@ -20,7 +20,6 @@ const PREFIX = "MINIO_IDENTITY_LDAP_";
 const SETTINGS = `ENABLE SERVER_ADDR SRV_RECORD_NAME SERVER_STARTTLS SERVER_INSECURE TLS_SKIP_VERIFY LOOKUP_BIND_DN
   LOOKUP_BIND_PASSWORD LOOKUP_BIND_PASSWORD_FILE USER_DN_SEARCH_BASE_DN USER_DN_SEARCH_FILTER GROUP_SEARCH_BASE_DN
   GROUP_SEARCH_FILTER USER_DN_ATTRIBUTES STS_EXPIRY COMMENT`.split(/\s+/);
-const ON = /^(on|true|t|1|enabled)$/i;
 
 /** Undefined: LDAP is off. `onRead` gets the name of each variable that is understood. */
 export function minioLdapOf(
@@ -36,8 +35,8 @@ export function minioLdapOf(
   const read = (setting: string): string | undefined => textOf(PREFIX + setting);
   const isOn = (setting: string): boolean => {
     const value = read(setting) ?? "off";
-    if (!ON.test(value) && !isOff(value)) refuse(setting, "on or off");
-    return !isOff(value);
+    if (!isSwitchedOn(value) && !isSwitchedOff(value)) refuse(setting, "on or off");
+    return !isSwitchedOff(value);
   };
   const basesOf = (setting: string): readonly string[] => {
     const bases = (read(setting) ?? "").split(/(?<!\\);/).flatMap((base) => base.trim() || []);
@@ -45,11 +44,11 @@ export function minioLdapOf(
       refuse(setting, 'a DN such as ou=people,dc=example,dc=org, or several with ";" between them');
     return bases;
   };
-  if (read("ENABLE") === undefined ? isOff(read("SERVER_ADDR") ?? "off") : !isOn("ENABLE")) return undefined;
+  if (read("ENABLE") === undefined ? isSwitchedOff(read("SERVER_ADDR") ?? "off") : !isOn("ENABLE")) return undefined;
   const address = parseServerAddress(read("SERVER_ADDR") ?? "");
   if (address === undefined) refuse("SERVER_ADDR", ADDRESS_RULE);
   const srvRecord = (["on", "ldap", "ldaps"] as const).find((name) => name === read("SRV_RECORD_NAME"));
-  if (srvRecord === undefined && !isOff(read("SRV_RECORD_NAME") ?? "off")) refuse("SRV_RECORD_NAME", "ldap, ldaps or on");
+  if (srvRecord === undefined && !isSwitchedOff(read("SRV_RECORD_NAME") ?? "off")) refuse("SRV_RECORD_NAME", "ldap, ldaps or on");
   const userFilter = withParentheses(read("USER_DN_SEARCH_FILTER") ?? "");
   if (!isUserFilter(userFilter)) refuse("USER_DN_SEARCH_FILTER", USER_FILTER_RULE);
   const hasGroups = (read("GROUP_SEARCH_FILTER") ?? read("GROUP_SEARCH_BASE_DN")) !== undefined;

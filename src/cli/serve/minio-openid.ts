@@ -3,16 +3,15 @@ import { QdfsError } from "../../core/base/errors.ts";
 import { stripQuotes } from "../../core/base/text.ts";
 import { commaList, minioRoleArnOf, type ProviderConfig } from "../../frontends/iam/oidc/config.ts";
 import type { Environment } from "../../host/local/small-file.ts";
+import { isSwitchedOff, isSwitchedOn } from "../../host/minio/setting-words.ts";
 import { attempt, type OnProblem } from "./minio-problems.ts";
 import { isWebUrl, NAME_RULE, PROVIDER_NAME, URL_RULE } from "./oidc-file.ts";
-import { isOff } from "./s3-access.ts";
 import { sessionMsMaxOf } from "./sign-in-settings.ts";
 
 const VARIABLE = /^MINIO_IDENTITY_OPENID_(.+)$/;
 /** REDIRECT_URI_DYNAMIC comes first, so that it is not taken for the REDIRECT_URI of a provider called DYNAMIC. */
 const SETTINGS = `REDIRECT_URI_DYNAMIC REDIRECT_URI ENABLE CONFIG_URL CLIENT_ID CLIENT_SECRET SCOPES DISPLAY_NAME COMMENT
   CLAIM_NAME CLAIM_PREFIX CLAIM_USERINFO ROLE_POLICY VENDOR KEYCLOAK_REALM KEYCLOAK_ADMIN_URL JWKS_URL`.split(/\s+/);
-const ON = /^(on|true|t|1|enabled)$/i;
 /** The name of the provider whose variables have no suffix. */
 const DEFAULT_NAME = "oidc";
 const DEFAULT_CLAIM = "policy";
@@ -62,7 +61,9 @@ export function minioProvidersOf(
 
 function isEnabled(values: Values, refuse: Refuse): boolean {
   if (values.ENABLE !== undefined) return isOn("ENABLE", values, refuse);
-  return [values.CONFIG_URL, values.CLIENT_ID, values.CLIENT_SECRET].some((value) => value !== undefined && !isOff(value));
+  return [values.CONFIG_URL, values.CLIENT_ID, values.CLIENT_SECRET].some(
+    (value) => value !== undefined && !isSwitchedOff(value),
+  );
 }
 
 function providerOf(
@@ -96,6 +97,6 @@ function providerOf(
 
 function isOn(setting: string, values: Values, refuse: Refuse): boolean {
   const value = values[setting] ?? "off";
-  if (!ON.test(value) && !isOff(value)) refuse(setting, "must be on or off");
-  return !isOff(value);
+  if (!isSwitchedOn(value) && !isSwitchedOff(value)) refuse(setting, "must be on or off");
+  return !isSwitchedOff(value);
 }

@@ -13,8 +13,8 @@ import type { ProviderConfig } from "../../frontends/iam/oidc/config.ts";
 import { kindOf, type TargetOptions } from "../../frontends/s3/notifications/target.ts";
 import { isMissing } from "../../host/local/local-failure.ts";
 import { type Environment, secretOfVariable } from "../../host/local/small-file.ts";
-import { COMPRESSION_VARIABLES, isSwitchedOn } from "../../host/minio/compression-setting.ts";
-import { isSwitchedOff } from "../../host/minio/server-setup.ts";
+import { COMPRESSION_VARIABLES } from "../../host/minio/compression-setting.ts";
+import { isSwitchedOff, isSwitchedOn } from "../../host/minio/setting-words.ts";
 import { asDataDirFailure, isMachineDirectory, isServerDirectory } from "../../host/supervisor/up-directory.ts";
 import { parseBucket } from "../flags/bucket-flag.ts";
 import { PORT_MAX } from "../flags/options.ts";
@@ -26,7 +26,7 @@ import { parseMinioOptions } from "./minio-options.ts";
 import { attempt, type OnProblem, throwProblem } from "./minio-problems.ts";
 import { parseParity, STORAGE_CLASS_VARIABLE } from "./minio-storage-class.ts";
 import { minioTargetsOf } from "./minio-targets.ts";
-import { isOff, MINIO_KEY_VARIABLES, requireRootAccess, withoutImageDefaults } from "./s3-access.ts";
+import { MINIO_KEY_VARIABLES, requireRootAccess, withoutImageDefaults } from "./s3-access.ts";
 
 /** MinIO variables that prevent a start, because ignoring them would leave data unprotected, or programs waiting. */
 const REFUSED: readonly (readonly [RegExp, string])[] = [
@@ -138,9 +138,9 @@ export function minioSettingsOf(all: Environment, onProblem: OnProblem = throwPr
     ...readScheme(env),
     certsDir: read("MINIO_CERTS_DIR"),
     optionsCertsDir: options?.certsDir,
-    noConsole: isOff(read("MINIO_BROWSER")),
+    noConsole: isSwitchedOff(read("MINIO_BROWSER")),
     publicEndpoint: url("MINIO_SERVER_URL", false)?.origin,
-    consoleUrl: !isOff(read("MINIO_BROWSER_REDIRECT")) && url("MINIO_BROWSER_REDIRECT_URL", true)?.href,
+    consoleUrl: !isSwitchedOff(read("MINIO_BROWSER_REDIRECT")) && url("MINIO_BROWSER_REDIRECT_URL", true)?.href,
     region: read("MINIO_SITE_REGION", "MINIO_REGION", "MINIO_REGION_NAME"),
     domain: domainsOf(read("MINIO_DOMAIN"), env),
     publicMetrics: read("MINIO_PROMETHEUS_AUTH_TYPE")?.toLowerCase() === "public",
@@ -172,7 +172,7 @@ export function minioSettingsOf(all: Environment, onProblem: OnProblem = throwPr
 /** Reports one problem for each feature that qdfs lacks. Returns the other variables, which are harmless. */
 function refuseUnknown(unread: readonly string[], env: Environment, onProblem: OnProblem): readonly string[] {
   const byReason = Map.groupBy(unread, (name) =>
-    isOff(env[name]) ? undefined : REFUSED.find(([names]) => names.test(name))?.[1],
+    isSwitchedOff(env[name]) ? undefined : REFUSED.find(([names]) => names.test(name))?.[1],
   );
   for (const [why, names] of byReason) {
     const advice = `Unset ${names.length === 1 ? "it" : "them"} to start without`;

@@ -6,13 +6,10 @@ import { KINDS } from "../../frontends/s3/notifications/senders/kinds.ts";
 import { readSettings } from "../../frontends/s3/notifications/senders/setting-reader.ts";
 import type { TargetOptions } from "../../frontends/s3/notifications/target.ts";
 import type { Environment } from "../../host/local/small-file.ts";
+import { DEFAULT_TARGET, isSwitchedOff, isSwitchedOn } from "../../host/minio/setting-words.ts";
 import { nameProblemsOf, webhookTimeoutMs } from "../flags/target-flags.ts";
-import { isOff } from "./s3-access.ts";
 
 const ENABLE = /^MINIO_NOTIFY_([A-Z]+)_ENABLE(_.+)?$/;
-const ON = /^(on|true|t|1|enabled)$/i;
-/** MinIO's name for the target whose variables have no suffix. */
-const DEFAULT_TARGET = "_";
 
 export interface MinioTargets {
   /** The enabled targets that have no problem. */
@@ -31,9 +28,9 @@ export function minioTargetsOf(env: Environment, onRead?: (variable: string) => 
     const [, minioName] = ENABLE.exec(variable) ?? [];
     if (minioName === undefined) return false;
     const text = stripQuotes(env[variable] ?? "").trim();
-    const isDisabled = text === "" || isOff(text);
+    const isDisabled = text === "" || isSwitchedOff(text);
     // As in MinIO, any other word enables nothing. It stays unread, so that the start names it.
-    if (!isDisabled && !ON.test(text) && KINDS.some((kind) => kind.minioName === minioName)) return false;
+    if (!isDisabled && !isSwitchedOn(text) && KINDS.some((kind) => kind.minioName === minioName)) return false;
     onRead?.(variable);
     return !isDisabled;
   });

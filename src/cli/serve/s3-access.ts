@@ -4,9 +4,9 @@ import { resolve } from "node:path";
 import { validateS3Key } from "../../core/access/s3-keys.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
-import { stripQuotes } from "../../core/base/text.ts";
 import { type AccessKey, isGeneratedKey } from "../../frontends/iam/keys/open-keys.ts";
 import { type Environment, readSecretFile, secretOfVariable } from "../../host/local/small-file.ts";
+import { isSwitchedOff } from "../../host/minio/setting-words.ts";
 import { localUrl } from "./service-command.ts";
 import type { S3Access } from "./serving.ts";
 
@@ -72,14 +72,9 @@ export function minioKey(all: Environment = process.env): AccessKey | undefined 
   return undefined;
 }
 
-/** The ways in which MinIO and Bitnami spell a switch that is off. */
-export function isOff(text = ""): boolean {
-  return /^(off|false|f|no|0|disabled)$/i.test(stripQuotes(text));
-}
-
 /** MinIO can turn off its root key, and leave only its other users. @throws QdfsError BAD_USAGE */
 export function requireRootAccess(env: Environment): void {
-  if (!isOff(env.MINIO_API_ROOT_ACCESS)) return;
+  if (!isSwitchedOff(env.MINIO_API_ROOT_ACCESS)) return;
   const why = "the access key that qdfs starts with always has all rights";
   throw new QdfsError("BAD_USAGE", `MINIO_API_ROOT_ACCESS=off cannot be honoured: ${why}. Unset it, and keep that key secret`);
 }

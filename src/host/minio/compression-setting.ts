@@ -2,7 +2,8 @@
 import { stripQuotes } from "../../core/base/text.ts";
 import { COMPRESS_COMMAND } from "../../core/cluster/capacity/compression.ts";
 import type { Environment } from "../local/small-file.ts";
-import { isSwitchedOff, type StoredSettings } from "./server-setup.ts";
+import type { StoredSettings } from "./server-setup.ts";
+import { isSwitchedOff, isSwitchedOn } from "./setting-words.ts";
 
 /** The spellings of each setting. The first one that has a value counts. */
 export const COMPRESSION_VARIABLES = {
@@ -14,10 +15,6 @@ export interface WantedCompression {
   /** Undefined: nothing asks for a change. */
   readonly compress: boolean | undefined;
   readonly warning?: string;
-}
-
-export function isSwitchedOn(value: string = ""): boolean {
-  return /^(on|true|t|1|enabled)$/i.test(stripQuotes(value));
 }
 
 /** As in MinIO, a variable takes precedence over the stored setting. A stored `off` is only MinIO's default. */

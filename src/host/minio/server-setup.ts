@@ -1,6 +1,7 @@
 /** What the check of MinIO's stored settings knows about the server that takes over. */
 import type { Environment } from "../local/small-file.ts";
 import type { Services } from "./bucket-services.ts";
+import { DEFAULT_TARGET } from "./setting-words.ts";
 
 export interface ServerSetup extends Services {
   /** As in MinIO, each variable takes precedence over the stored setting of the same name. */
@@ -12,9 +13,6 @@ export interface ServerSetup extends Services {
 /** The settings of one target, provider or directory, as `mc admin config set` has stored them. */
 export type StoredSettings = ReadonlyMap<string, string>;
 
-/** MinIO's name for the target whose variables have no suffix. */
-const DEFAULT_TARGET = "_";
-
 export function variableOf(subsystem: string, target: string, setting: string): string {
   return `MINIO_${subsystem}_${setting}`.toUpperCase() + (target === DEFAULT_TARGET ? "" : `_${target}`);
 }
@@ -22,8 +20,4 @@ export function variableOf(subsystem: string, target: string, setting: string): 
 /** The name that `mc admin config` takes. */
 export function configNameOf(subsystem: string, target: string): string {
   return target === DEFAULT_TARGET ? subsystem : `${subsystem}:${target}`;
-}
-
-export function isSwitchedOff(value: string = ""): boolean {
-  return /^["']?(off|false|f|no|0|disabled)["']?$/i.test(value);
 }

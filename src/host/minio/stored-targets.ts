@@ -2,7 +2,8 @@
 import { shellQuote } from "../../core/base/shell.ts";
 import { andList } from "../../core/base/text.ts";
 import { KINDS } from "../../frontends/s3/notifications/senders/kinds.ts";
-import { isSwitchedOff, type ServerSetup, type StoredSettings, variableOf } from "./server-setup.ts";
+import { type ServerSetup, type StoredSettings, variableOf } from "./server-setup.ts";
+import { isSwitchedOff } from "./setting-words.ts";
 
 const AUDIT_WEBHOOK = "audit_webhook";
 /** These have no effect on any kind of notification target. The variables of the last three have other names. */
