@@ -1,5 +1,6 @@
 /** Reads lines and runs of bytes from a stream. The bytes are not copied, so they are valid only until the next read. */
 import { NO_BYTES } from "../../core/base/bytes.ts";
+import { readLimited } from "../../core/base/read-limited.ts";
 import { S3Error } from "./s3-error.ts";
 
 const LINE_FEED = Buffer.from("\n");
@@ -74,15 +75,8 @@ export class PieceReader {
 }
 
 /** All bytes of a short stream. @throws S3Error EntityTooLarge */
-export async function readAll(pieces: AsyncIterable<Uint8Array>, bytesMax: number): Promise<Buffer> {
-  const copies: Buffer[] = [];
-  let sizeBytes = 0;
-  for await (const piece of pieces) {
-    sizeBytes += piece.length;
-    if (sizeBytes > bytesMax) throw new S3Error("EntityTooLarge", `At most ${bytesMax} bytes are allowed here.`);
-    copies.push(Buffer.from(piece));
-  }
-  return Buffer.concat(copies);
+export function readAll(pieces: AsyncIterable<Uint8Array>, bytesMax: number): Promise<Buffer> {
+  return readLimited(pieces, bytesMax, () => new S3Error("EntityTooLarge", `At most ${bytesMax} bytes are allowed here.`));
 }
 
 /** An error with a code comes from Node, and means that the client has disconnected. Any other is a bug in the source. */

@@ -1,6 +1,5 @@
 import { existsSync } from "node:fs";
 import { Command, Option } from "clipanion";
-import { createTwoFilesPatch, FILE_HEADERS_ONLY } from "diff";
 import type { Client } from "../../../client/connect.ts";
 import { inParallel } from "../../../core/base/concurrency/parallel.ts";
 import { codeOf, Exit, messageOf, QdfsError } from "../../../core/base/errors.ts";
@@ -203,9 +202,10 @@ async function linesOf(a: ComparedFile, b: ComparedFile): Promise<string | undef
   if (Math.max(a.sizeBytes, b.sizeBytes) > TEXT_BYTES_MAX) return undefined;
   const [textA, textB] = await Promise.all([a, b].map(async (file) => textOf(await file.read())));
   if (textA === undefined || textB === undefined) return undefined;
-  const patch = createTwoFilesPatch(oneLine(a.location), oneLine(b.location), textA, textB, undefined, undefined, {
+  const patch = Bun.diff.createPatch(textA, textB, {
+    oldFileName: oneLine(a.location),
+    newFileName: oneLine(b.location),
     context: 3,
-    headerOptions: FILE_HEADERS_ONLY,
     maxEditLength: DIFFERENT_LINES_MAX,
   });
   return patch?.replace(/\n$/, "");

@@ -3,6 +3,7 @@
 import * as v from "valibot";
 import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts";
 import { codeOf, isOperatingFailure, messageOf, QdfsError } from "../../../core/base/errors.ts";
+import { readLimited } from "../../../core/base/read-limited.ts";
 import { MIB } from "../../../core/limits.ts";
 import { outcomeOf, recordObject } from "../../s3/log/request-record.ts";
 import { BATCH_MAX, type BatchItem, type Outcome } from "../models/file-model.ts";
@@ -30,15 +31,10 @@ const Batch = v.pipe(
 
 /** Reads the JSON body of a request. @throws QdfsError BAD_REQUEST */
 export async function jsonIn<Value>(body: AsyncIterable<Uint8Array>, schema: v.GenericSchema<unknown, Value>): Promise<Value> {
-  const pieces: Uint8Array[] = [];
-  let sizeBytes = 0;
-  for await (const piece of body) {
-    sizeBytes += piece.length;
-    if (sizeBytes > BODY_BYTES_MAX) throw new QdfsError("BAD_REQUEST", "the request is too large. Select fewer files");
-    pieces.push(piece.slice());
-  }
+  const tooLarge = (): Error => new QdfsError("BAD_REQUEST", "the request is too large. Select fewer files");
+  const bytes = await readLimited(body, BODY_BYTES_MAX, tooLarge);
   try {
-    return v.parse(schema, JSON.parse(Buffer.concat(pieces).toString()));
+    return v.parse(schema, JSON.parse(bytes.toString()));
   } catch (error) {
     throw new QdfsError("BAD_REQUEST", `the request is malformed: ${messageOf(error).slice(0, 200)}`);
   }

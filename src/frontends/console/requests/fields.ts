@@ -3,6 +3,7 @@
 import { createHash } from "node:crypto";
 import * as v from "valibot";
 import { QdfsError } from "../../../core/base/errors.ts";
+import { readLimited } from "../../../core/base/read-limited.ts";
 import { asQdfsError } from "../../../core/bucket-settings/bucket-error.ts";
 import { type Refusal, UsersError } from "../../iam/users/users-error.ts";
 import { S3Error } from "../../s3-protocol/s3-error.ts";
@@ -20,15 +21,9 @@ export async function fieldsIn<Name extends string>(
   { body, record }: Pick<ConsoleRequest, "body" | "record">,
   names: readonly Name[],
 ): Promise<SentFields<Name>> {
-  const pieces: Buffer[] = [];
-  let sizeBytes = 0;
-  for await (const piece of body) {
-    sizeBytes += piece.length;
-    if (sizeBytes > FORM_BYTES_MAX) throw new QdfsError("BAD_REQUEST", "The form is too large.");
-    pieces.push(Buffer.from(piece));
-  }
+  const bytes = await readLimited(body, FORM_BYTES_MAX, () => new QdfsError("BAD_REQUEST", "The form is too large."));
   const schema = v.pipe(v.string(), v.parseJson(), v.record(v.picklist(names), v.string()));
-  const result = v.safeParse(schema, Buffer.concat(pieces).toString() || "{}");
+  const result = v.safeParse(schema, bytes.toString() || "{}");
   if (result.success) {
     recordForm(record, result.output);
     return result.output as SentFields<Name>;

@@ -69,8 +69,7 @@ export function sessionCookie(
 /** The session in a request's cookie; "": none. */
 export function sessionOf(request: Request, prefix?: string): string {
   const name = cookieName(new URL(request.url), prefix);
-  const cookies = (request.headers.get("cookie") ?? "").split(/; */).map((cookie) => cookie.split("="));
-  return cookies.find(([one]) => one === name)?.[1] ?? "";
+  return new Bun.CookieMap(request.headers.get("cookie") ?? "").get(name) ?? "";
 }
 
 /** The cookie's name includes the port, because browsers share cookies between all ports of a host. */
