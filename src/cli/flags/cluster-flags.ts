@@ -19,10 +19,9 @@ export const clusterOptions = {
     }),
   noConsole: (defaults: ClusterDefaults) =>
     Option.Boolean("--no-console", false, { description: `${hostCondition(defaults)}do not serve the web console` }),
+  /** `qdfs server` knows the flag only in order to explain its refusal. */
   noS3: ({ host }: ClusterDefaults) =>
-    Option.Boolean("--no-s3", false, {
-      description: host === undefined ? "do not run a gateway for S3 clients" : "refused, because this command always serves S3",
-    }),
+    Option.Boolean("--no-s3", false, { description: "do not run a gateway for S3 clients", hidden: host !== undefined }),
   data: ({ data }: ClusterDefaults) =>
     Option.String("--data", {
       description: `DIR data directory of the cluster${data === undefined ? ", if it is not given as an argument" : ` (default: ./${data})`}`,
