@@ -56,6 +56,7 @@ test.each([0, 1, 2])("two files that are swapped at once are not both lost, if o
 });
 
 test("two files that are swapped at the same moment keep a content for every move that fails", async () => {
+  const seen = new Set<string>();
   for (let race = 0; race < 8; race += 1) {
     const at = `/swapped${race}`;
     for (const name of ["a", "b"]) await put(`${at}/${name}`, name);
@@ -63,7 +64,9 @@ test("two files that are swapped at the same moment keep a content for every mov
     cluster.runtime.advance(race);
     const endings = await until(Promise.all([first, ending(other.move(`${at}/b`, `${at}/a`))]));
     expect(new Set(Object.values(await tree(at))).size).toBe(endings.includes("done") ? 1 : 2);
+    for (const one of endings) seen.add(one);
   }
+  expect(seen).toContain("done");
 });
 
 test.each([1, 2])("a mover that dies after step %d delays the next one, and loses nothing", async (steps) => {

@@ -387,7 +387,6 @@ test("an old version can be read and copied while it is archived", async () => {
 
 test("a version in the archive is either locked or discarded, if both are tried at once", async () => {
   const { client, cluster, until } = await versioned();
-  const wrong: unknown[] = [];
   for (let delay = 0; delay < 16; delay += LONG ? 1 : 3) {
     const path = `/b/${delay}`;
     for (let version = 1; version <= 15; version += 1) await until(client.put(path, contentOf(version)));
@@ -397,14 +396,13 @@ test("a version in the archive is either locked or discarded, if both are tried 
     cluster.runtime.advance(delay / 4);
     const discarded = client.removeVersion(path, id).then(() => "discarded", String);
     const found = await until(Promise.all([locked, discarded]));
-    if (found[0] === "locked" && found[1] === "discarded") wrong.push([delay, found]);
+    const successes = found.filter((one) => one === "locked" || one === "discarded");
+    expect(successes, `delay ${delay}: ${found}`).toHaveLength(1);
   }
-  expect(wrong).toEqual([]);
 });
 
 test("an amendment of an archived version is not lost if the version comes back at that moment", async () => {
   const { client, cluster, until } = await versioned();
-  const wrong: unknown[] = [];
   for (let delay = 0; delay < 16; delay += LONG ? 1 : 3) {
     const path = `/b/${delay}`;
     for (let version = 1; version <= 15; version += 1) await until(client.put(path, contentOf(version)));
@@ -420,9 +418,8 @@ test("an amendment of an archived version is not lost if the version comes back 
     const discarded = client.removeVersion(path, idOf(4)).then(() => "discarded", String);
     const found = await until(Promise.all([locked, discarded]));
     const { headers } = (await until(client.stat(path, { version: 3 }))).version;
-    if (found[0] === "locked" && headers[LOCK.HOLD] !== "ON") wrong.push([delay, found]);
+    expect({ found, hold: headers[LOCK.HOLD] }, `delay ${delay}`).toEqual({ found: ["locked", "discarded"], hold: "ON" });
   }
-  expect(wrong).toEqual([]);
 });
 
 test("a deleted file comes back from the archive, however often it was deleted since", async () => {

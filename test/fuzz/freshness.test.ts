@@ -111,6 +111,9 @@ describe("the age of one replica's answer", () => {
       const watched = new Watched();
       const client = await watched.cluster.client();
       watched.cluster.runtime.advance(1_000);
+      // Without any acknowledged put, every age would be right.
+      await watched.take(client, { do: "put", path: PATHS[0] });
+      expect(watched.acknowledged.size).toBe(1);
       for (const action of steps) {
         await watched.take(client, action);
         known += watched.check();
