@@ -1,6 +1,7 @@
 /** Says what the owner of a DataNode can do whose database is damaged. */
 import { existsSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
+import { detailsOf } from "../../core/base/error-details.ts";
 import { QdfsError } from "../../core/base/errors.ts";
 import { nodeName } from "../../core/base/ids.ts";
 import { shellCommand } from "../../core/base/shell.ts";
@@ -57,9 +58,10 @@ function findCutOff(path: string, key: SealingKey | undefined): string | undefin
 
 /** Adds the advice to an error about a damaged or unreadable node.db. Other errors are returned unchanged. */
 export function withDamageAdvice(error: unknown, dataDir: string, identity: Identity): unknown {
-  if (!(error instanceof QdfsError) || identity.role !== "datanode" || error.message.includes("qdfs salvage")) return error;
+  if (!(error instanceof QdfsError) || identity.role !== "datanode") return error;
+  if (error.message.includes("qdfs salvage")) return error; // the advice is not given twice
   const isUnreadable = /^SQLITE_IOERR_(READ|CORRUPTFS)$/.test(String(error.details.sqlite));
-  const seemsForeign = error.details.format !== undefined || error.message.includes("belongs to disk");
+  const seemsForeign = error.details.format !== undefined || detailsOf(error, "DATA_DIR_UNUSABLE").foreignDisk !== undefined;
   if (seemsForeign) {
     const advice = `If neither a newer qdfs nor a copy has changed this file, it is damaged: run ${salvageCommand(dataDir)}`;
     return new QdfsError(error.code, `${error.message}. ${advice}`, error.details);

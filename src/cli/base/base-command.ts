@@ -428,7 +428,7 @@ export abstract class ClientCommand extends QdfsCommand {
   }
 
   async #connected<Result>(work: (client: Client) => Promise<Result>, cluster: string | undefined): Promise<Result> {
-    const { addressLegend } = await import("../../core/cluster/membership/node-names.ts");
+    const { addressLegend } = await import("../../core/cluster/membership/address-legend.ts");
     const client = await this.connectServing(cluster);
     this.#legends.set(client.map.clusterId, (text) => addressLegend(text, client.map));
     try {

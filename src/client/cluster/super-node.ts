@@ -24,7 +24,7 @@ const TAKE_OVER_RETRY_MS = 200;
 const SECOND_OPINION_MS = 1_000;
 
 /** Errors that mean "not a SuperNode, or not one that is serving": try the next address. */
-const PASSED_OVER: ReadonlySet<ErrorCode> = new Set([
+const TRY_NEXT_ADDRESS: ReadonlySet<ErrorCode> = new Set([
   "CLUSTER_UNREACHABLE",
   "CLUSTER_WAITING",
   "CONFIGURATION_STALE",
@@ -35,7 +35,7 @@ const PASSED_OVER: ReadonlySet<ErrorCode> = new Set([
 ]);
 
 /** Errors of a server that is starting, or that is going to start again. */
-const PASSING: ReadonlySet<ErrorCode> = new Set(["CLUSTER_WAITING", "SHUTTING_DOWN"]);
+const STARTING: ReadonlySet<ErrorCode> = new Set(["CLUSTER_WAITING", "SHUTTING_DOWN"]);
 /** The errors that a SuperNode returns during a leader failover. */
 const LEADERLESS: ReadonlySet<ErrorCode> = new Set(["SUPERSEDED", "CONFIGURATION_STALE"]);
 
@@ -49,13 +49,37 @@ function isDecision(error: unknown): boolean {
 
 type Ask<Answer> = (server: SuperNodeApi) => Promise<Answer>;
 
-export interface CallOptions<Answer> {
+interface CallTimes {
   /** The timeout for reaching a SuperNode. The default depends on why none answers. */
   readonly reachMs?: number | undefined;
   /** For a slow call: how long to wait for an answer before also asking another SuperNode. */
   readonly hedgeMs?: number;
+}
+
+export interface CallOptions<Answer> extends CallTimes {
   /** Whether another SuperNode may have a better answer. This one may be cut off from some DataNodes. */
   readonly isIncomplete?: (answer: Answer) => boolean;
+}
+
+interface CallProgress {
+  readonly beganMs: number;
+  readonly failures: Failures;
+  /** The time that the call allows for a sleeping disk. It is 0 until the usual time has run out. */
+  readonly spinUpMs: number;
+}
+
+/** The time limits of one round over all addresses. The two functions take the failures until then into account. */
+interface RoundLimits {
+  /** Whether the cluster has several SuperNodes. */
+  readonly isSeveral: boolean;
+  /** How long to wait for one server before also asking the next. */
+  readonly hedgeMs: number;
+  /** The longest pause before the next round. */
+  readonly pauseMaxMs: number;
+  /** When the call fails at the latest. */
+  deadlineMs(): number;
+  /** When the call fails if all servers have refused. That is earlier if none of them is about to serve. */
+  retryUntilMs(): number;
 }
 
 export class SuperNodes {
@@ -87,13 +111,11 @@ export class SuperNodes {
    * @throws QdfsError CLUSTER_UNREACHABLE if no SuperNode answers in time; ACCESS_DENIED if one has other keys than our cluster;
    * or the error that a SuperNode answered
    */
-  // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: this retry loop handles each kind of failure
   async call<Answer>(ask: Ask<Answer>, options: CallOptions<Answer> = {}): Promise<Answer> {
-    const { clock, random } = this.#runtime;
-    const { reachMs } = options;
-    let spinUpMs = 0;
-    const beganMs = clock.monotonicMs();
+    const { clock } = this.#runtime;
+    const { reachMs, isIncomplete } = options;
     const failures = new Failures();
+    const progress = { beganMs: clock.monotonicMs(), failures, spinUpMs: 0 };
     const late = new Set<string>();
     const hedged = new HedgedRequest({
       runtime: this.#runtime,
@@ -102,36 +124,62 @@ export class SuperNodes {
     });
     for (let tries = 0; ; tries += 1) {
       this.#holder.requireKnownLevel();
-      const others = this.#holder.map.supernodes.length - 1;
-      const isSeveral = others > 0;
-      const hedgeMs = isSeveral ? Math.min(options.hedgeMs ?? SUPERNODE_HEDGE_MS, (reachMs ?? Infinity) / 2) : Infinity;
-      const usualMs = Math.max(REACH_SUPERNODE_MS, this.#absentMs, spinUpMs) + (isSeveral ? others * hedgeMs : 0);
-      const deadlineMs = () => beganMs + (reachMs ?? Math.max(usualMs, isSeveral && failures.isLeaderless ? LEADERLESS_MS : 0));
-      const addresses = this.#addresses();
-      let answered = await hedged.round(addresses, hedgeMs, deadlineMs());
+      const limits = this.#limitsOf(options, progress);
+      let answered = await hedged.round(this.#addresses(), limits.hedgeMs, limits.deadlineMs());
       if (answered === undefined) {
-        const isAbsent = hedged.open.size === 0 && !failures.isPassing && !(isSeveral && failures.isLeaderless);
-        const endMs = isAbsent && spinUpMs === 0 ? Math.min(deadlineMs(), beganMs + this.#absentMs) : deadlineMs();
-        const isLast = clock.monotonicMs() + RETRY_MAX_MS > endMs;
-        // The DataNodes may know of a SuperNode that was recovered elsewhere, has joined, or has taken over.
-        if (!isLast || hedged.open.size > 0) void this.#holder.refresh();
-        const pauseMs = () => backoffMs(random, RETRY_BASE_MS, tries, isSeveral ? TAKE_OVER_RETRY_MS : RETRY_MAX_MS);
-        answered = isLast ? await hedged.wait(endMs) : await hedged.wait(clock.monotonicMs() + pauseMs(), () => true);
-        if (answered === undefined && isLast) {
-          const mayBeWaking = reachMs === undefined && [...late].some((address) => !this.#holder.isDead(address));
-          if (!mayBeWaking || this.#holder.spinUpMs <= spinUpMs) throw failures.error(hedged.open, isSeveral);
-          spinUpMs = this.#holder.spinUpMs;
-        }
+        const { isLast, lateAnswer } = this.#waitAfterRound(hedged, limits, tries);
+        answered = await lateAnswer;
+        if (answered === undefined && !isLast) continue;
       }
-      if (answered === undefined) continue;
-      const { isIncomplete } = options;
-      if (isSeveral && isIncomplete?.(answered.answer)) {
-        const untilMs = Math.min(deadlineMs(), clock.monotonicMs() + SECOND_OPINION_MS);
+      if (answered === undefined) {
+        if (reachMs !== undefined || !this.#mayBeSpinningUp(late, progress)) throw failures.error(hedged.open, limits.isSeveral);
+        progress.spinUpMs = this.#holder.spinUpMs;
+        continue;
+      }
+      if (limits.isSeveral && isIncomplete?.(answered.answer)) {
+        const untilMs = Math.min(limits.deadlineMs(), clock.monotonicMs() + SECOND_OPINION_MS);
         answered = (await this.#complete(hedged, answered.address, isIncomplete, untilMs)) ?? answered;
       }
       this.#preferred = answered.address;
       return answered.answer;
     }
+  }
+
+  /** Waits for the open requests, until the next round is due or the call has run out of time. */
+  #waitAfterRound<Answer>(
+    hedged: HedgedRequest<Answer>,
+    limits: RoundLimits,
+    tries: number,
+  ): { readonly isLast: boolean; readonly lateAnswer: Promise<HedgedAnswer<Answer> | undefined> } {
+    const { clock, random } = this.#runtime;
+    const isWaiting = hedged.open.size > 0;
+    const endMs = isWaiting ? limits.deadlineMs() : limits.retryUntilMs();
+    const isLast = clock.monotonicMs() + RETRY_MAX_MS > endMs;
+    // The DataNodes may know of a SuperNode that was recovered elsewhere, has joined, or has taken over.
+    if (!isLast || isWaiting) void this.#holder.refresh();
+    if (isLast) return { isLast, lateAnswer: hedged.wait(endMs) };
+    const pauseMs = backoffMs(random, RETRY_BASE_MS, tries, limits.pauseMaxMs);
+    return { isLast, lateAnswer: hedged.wait(clock.monotonicMs() + pauseMs, () => true) };
+  }
+
+  /** Each round has its own limits, because the map may name other SuperNodes by then. */
+  #limitsOf({ reachMs, hedgeMs: wantedHedgeMs }: CallTimes, { beganMs, failures, spinUpMs }: CallProgress): RoundLimits {
+    const others = this.#holder.map.supernodes.length - 1;
+    const isSeveral = others > 0;
+    const hedgeMs = isSeveral ? Math.min(wantedHedgeMs ?? SUPERNODE_HEDGE_MS, (reachMs ?? Infinity) / 2) : Infinity;
+    const usualMs = Math.max(REACH_SUPERNODE_MS, this.#absentMs, spinUpMs) + (isSeveral ? others * hedgeMs : 0);
+    const isFailingOver = (): boolean => isSeveral && failures.isLeaderless;
+    const deadlineMs = (): number => beganMs + (reachMs ?? Math.max(usualMs, isFailingOver() ? LEADERLESS_MS : 0));
+    const retryUntilMs = (): number => {
+      const isExpected = failures.isStarting || isFailingOver() || spinUpMs > 0;
+      return isExpected ? deadlineMs() : Math.min(deadlineMs(), beganMs + this.#absentMs);
+    };
+    return { isSeveral, hedgeMs, pauseMaxMs: isSeveral ? TAKE_OVER_RETRY_MS : RETRY_MAX_MS, deadlineMs, retryUntilMs };
+  }
+
+  /** Whether a late server is alive and may be waiting for its disk, which the call has not allowed for yet. */
+  #mayBeSpinningUp(late: ReadonlySet<string>, { spinUpMs }: CallProgress): boolean {
+    return [...late].some((address) => !this.#holder.isDead(address)) && this.#holder.spinUpMs > spinUpMs;
   }
 
   /** While disks may be asleep, adds a server whose answer is overdue to `late`, and has it checked. */
@@ -176,12 +224,12 @@ class Failures {
 
   /** Records a failure. Rethrows the error if asking another server cannot help. */
   add(error: unknown, address: string): void {
-    if (!(error instanceof QdfsError) || !PASSED_OVER.has(error.code) || isDecision(error)) throw error;
+    if (!(error instanceof QdfsError) || !TRY_NEXT_ADDRESS.has(error.code) || isDecision(error)) throw error;
     this.#errors.set(address, error);
   }
 
-  get isPassing(): boolean {
-    return [...this.#errors.values()].some(({ code }) => PASSING.has(code));
+  get isStarting(): boolean {
+    return [...this.#errors.values()].some(({ code }) => STARTING.has(code));
   }
 
   get isLeaderless(): boolean {

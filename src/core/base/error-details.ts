@@ -62,7 +62,14 @@ const BY_CODE = {
   OUTCOME_UNKNOWN: { forgotten: "boolean" },
   // `sqlite`: the error code of SQLite. `damaged`: a stored value is invalid.
   // `isKnown`: the DataNode has recorded the damage, and goes on serving what is intact.
-  DATA_DIR_UNUSABLE: { isKnown: "boolean", sqlite: "string", damaged: "boolean", isPartlyEncrypted: "boolean" },
+  // `foreignDisk`: the database names this other disk as its owner.
+  DATA_DIR_UNUSABLE: {
+    isKnown: "boolean",
+    sqlite: "string",
+    damaged: "boolean",
+    isPartlyEncrypted: "boolean",
+    foreignDisk: "string",
+  },
   // `isFreeing`: the disk is nearly full, but purging (P60), encoding or the end of other writes may let this one in.
   OVERLOADED: { isFreeing: "boolean" },
   // `expectsRoom`: whether waiting may help, because the coordinator's own disk may soon have room again, or a holder of a chunk

@@ -49,8 +49,8 @@ type JudgedVersion = Pick<FileVersion, "headers"> & Partial<Pick<FileVersion, "o
 export interface Decision {
   /** Undefined: the permission is refused. */
   readonly grantor: Grantor | undefined;
-  /** What has decided, as the subject of a sentence. */
-  readonly title: string;
+  /** The policy or rule that has decided, as the subject of a sentence. */
+  readonly decidedBy: string;
   /** Undefined: the decision does not rest on one statement. */
   readonly statement?: Statement | undefined;
 }
@@ -112,8 +112,8 @@ export class Decider {
       if (grantor === undefined && caller?.objectsOnly && changesSettings(need.action)) throw settingsDenied(caller);
       return grantor;
     }
-    const { grantor, title, statement } = await this.decideForUser(caller, need);
-    if (grantor === undefined) throw new PermissionDenied(title, need, statement);
+    const { grantor, decidedBy, statement } = await this.decideForUser(caller, need);
+    if (grantor === undefined) throw new PermissionDenied(decidedBy, need, statement);
     return grantor;
   }
 
@@ -123,12 +123,12 @@ export class Decider {
     const { signer, operation, nowMs } = this.conditionContext;
     const account = this.#facts.usersAccount;
     if (account === undefined || !hasRight(account, need) || hasExpired(account, nowMs))
-      return { grantor: undefined, title: "The account with which gateways act for users" };
+      return { grantor: undefined, decidedBy: "The account with which gateways act for users" };
     const isChange = changesPolicy(action);
     // A policy stored by a temporary session would outlive that session. But the subjects of a provider have nothing except
     // sessions, so theirs count as the user itself unless a session policy limits them.
     const isDelegated = user.provider === undefined ? isDelegatedSession(signer?.session) : signer?.session?.policy !== undefined;
-    if (isChange && isDelegated) return { grantor: undefined, title: "A temporary session" };
+    if (isChange && isDelegated) return { grantor: undefined, decidedBy: "A temporary session" };
     const policy = bucket === "" ? undefined : await this.policyOf(bucket);
     const needsTags = need.key !== "" && (policy?.needsTags || user.needsTags || signer?.session?.needsTags);
     const version = needsTags ? await this.#loadVersionOnce(need) : undefined;
@@ -138,13 +138,15 @@ export class Decider {
     const asPut = comesWithObject ? this.questionFor({ ...need, action: "PutObject" }, version) : undefined;
     const rule = isFromMinio(user.user) ? ruleOnMovedUser : ruleOn;
     const ruling = rule(userRightsOf(user, signer?.session), question, asPut);
-    if (ruling?.isAllowed === false) return { ...ruling, grantor: undefined };
+    const ofOwnPolicies = ruling && { decidedBy: ruling.title, statement: ruling.statement };
+    if (ofOwnPolicies && !ruling.isAllowed) return { ...ofOwnPolicies, grantor: undefined };
     const deny = policy && decidingStatement(policy.denies, question);
-    if (deny !== undefined) return { grantor: undefined, title: BUCKET_POLICY, statement: deny };
-    const granted = ruling ?? (bucket === "" || isChange ? undefined : await this.#grantOfBucket(need, question, policy));
-    if (granted === undefined) return { grantor: undefined, title: `The default for the user ${user.name}, which is to deny,` };
+    if (deny !== undefined) return { grantor: undefined, decidedBy: BUCKET_POLICY, statement: deny };
+    const granted = ofOwnPolicies ?? (bucket === "" || isChange ? undefined : await this.#grantOfBucket(need, question, policy));
+    if (granted === undefined)
+      return { grantor: undefined, decidedBy: `The default for the user ${user.name}, which is to deny,` };
     // The request runs as the users' account even if the bucket grants it, so that versions and the audit log name the user.
-    return { grantor: account, title: granted.title, statement: granted.statement };
+    return { grantor: account, decidedBy: granted.decidedBy, statement: granted.statement };
   }
 
   /** `key`: undefined for a request that is not signed. */
@@ -153,8 +155,8 @@ export class Decider {
     const { signer } = this.conditionContext;
     const own = key !== undefined && hasRight(key, need) ? key : undefined;
     if (changesPolicy(action)) this.requireKeyMayChangePolicy(key, bucket);
-    const isSpared = own !== undefined && key?.rights?.policies !== false && NEVER_DENIED.includes(action);
-    const policy = bucket === "" || isSpared ? undefined : await this.policyOf(bucket);
+    const isExemptFromPolicy = own !== undefined && key?.rights?.policies !== false && NEVER_DENIED.includes(action);
+    const policy = bucket === "" || isExemptFromPolicy ? undefined : await this.policyOf(bucket);
     if (own !== undefined && policy === undefined && signer?.session?.policy === undefined) return own;
 
     const session = signer?.session?.policy;
@@ -186,7 +188,7 @@ export class Decider {
     const isRestricted = question.caller === undefined && settings?.publicAccessBlock?.restrictPublicBuckets === true;
     const isOfView = need.atMs !== undefined; // what is open to everybody never includes the past
     if (settings !== undefined && !isOfView && (await this.#isOpen(need, settings, isRestricted)))
-      return { grantor: GATEWAY, title: "The public access of the bucket or the object" };
+      return { grantor: GATEWAY, decidedBy: "The public access of the bucket or the object" };
     const author = policy && this.#facts.authorOf(policy);
     if (policy === undefined || author === undefined || !hasRight(author, need)) return undefined;
     const inForce = statementsInForce(policy, settings, true);
@@ -194,9 +196,9 @@ export class Decider {
     if (isRestricted && statements.some(isPublic)) return undefined;
     const caller = this.conditionContext.signer?.caller;
     // A user that was added after the policy was stored is not the one that the policy names.
-    const isNamesake = caller?.kind === "user" && caller.user.createdAtMs > policy.newestUserMs;
-    const statement = decidingStatement(isNamesake ? statements.filter(bindsAllKeys) : statements, question);
-    return statement?.effect === "Allow" ? { grantor: author, title: BUCKET_POLICY, statement } : undefined;
+    const isNewerThanPolicy = caller?.kind === "user" && caller.user.createdAtMs > policy.newestUserMs;
+    const statement = decidingStatement(isNewerThanPolicy ? statements.filter(bindsAllKeys) : statements, question);
+    return statement?.effect === "Allow" ? { grantor: author, decidedBy: BUCKET_POLICY, statement } : undefined;
   }
 
   protected requireKeyMayChangePolicy(key: KnownKey | undefined, bucket: string): void {
@@ -264,14 +266,14 @@ function changesPolicy(action: Action): boolean {
 /** A policy refuses a permission. `policy` names it, as the subject of a sentence. */
 export class PermissionDenied extends S3Error {
   readonly action: Action;
-  /** Why the Deny applies although the caller is not known to meet it, as a clause. */
-  readonly doubt: string | undefined;
+  /** A Deny also applies if its condition cannot be evaluated. This clause then says why, as in "a claim is missing". */
+  readonly whyDenyApplies: string | undefined;
 
   constructor(policy: string, { action }: RequiredPermission, statement?: Statement) {
     const message = `${policy} does not allow s3:${action} here.${remarkOnDoubt(statement)}`;
     super("AccessDenied", message, {}, { statement: statement?.source });
     this.action = action;
-    this.doubt = statement?.doubt;
+    this.whyDenyApplies = statement?.doubt;
   }
 }
 

@@ -1,48 +1,62 @@
 /**
- * A restored store may apply the table of a user or service account for the first time after the restore. Its own record cannot
- * tell that the saved store had revoked that key, so the record of restores decides.
+ * Keeps a provisioning file from reviving a key that had been revoked when a backup was made. After a restore, the store may see
+ * the file's user or service account for the first time, so its own provisioning record knows of no revocation. The restore has
+ * therefore recorded digests of the secrets in the backup: the one that was valid, and those that files had declared.
  */
 import type { Client } from "../../client/client.ts";
 import { claimOf } from "../../frontends/buckets/provision-record.ts";
-import { readRestoreRecord } from "../../frontends/buckets/restore-record.ts";
+import { type RestoreRecord, readRestoreRecord } from "../../frontends/buckets/restore-record.ts";
 import { changedFields, type Entry, fieldsOf, NOUNS, withFields } from "./entries.ts";
 import { extendsValidity } from "./missing-record.ts";
 import type { Run } from "./run.ts";
 import type { StoreState } from "./stored-entries.ts";
 
-/** A start leaves out the changes in `due` that would make a revoked key valid again. The command makes them, with a warning. */
+type SavedSecrets = NonNullable<RestoreRecord["secrets"]>;
+
+/**
+ * `toApply` are the entries of the file that the run is about to store. The start of a server leaves out those of their fields
+ * that would make a revoked key valid again. `qdfs provision` applies them. Both warn.
+ */
 export async function withSavedRevocations(
   client: Client,
   { find }: StoreState,
-  { record, stated, server, declaration }: Run,
-  due: readonly Entry[],
+  { record, stated: fieldsInFile, server, declaration }: Run,
+  toApply: readonly Entry[],
 ): Promise<{ readonly due: readonly Entry[]; readonly warnings: readonly string[] }> {
-  const firstSecrets = stated.filter(({ name, field }) => name.field === "secret-key" && !record.fields[field]?.length);
-  if (firstSecrets.length === 0) return { due, warnings: [] };
+  const unseenSecrets = fieldsInFile.filter(({ name, field }) => name.field === "secret-key" && !record.fields[field]?.length);
+  if (unseenSecrets.length === 0) return { due: toApply, warnings: [] };
   const { secrets, hasTakenOver } = await readRestoreRecord(client);
-  if (secrets === undefined) return { due, warnings: [] };
-  const names = new Set(firstSecrets.map(({ entry }) => entry.name));
+  if (secrets === undefined) return { due: toApply, warnings: [] };
+  const names = new Set(unseenSecrets.map(({ entry }) => entry.name));
   const savedKeys = new Map(secrets.keys.filter(({ name }) => names.has(name)).map((key) => [key.name, key]));
 
   const warnings: string[] = [];
-  const allowed = due.flatMap((entry): readonly Entry[] => {
+  const allowed = toApply.flatMap((entry): readonly Entry[] => {
     const { kind, name } = entry;
-    const [saved, secret, stored] = [savedKeys.get(name), fieldsOf(entry).get("secret-key"), find(kind, name)];
-    if (saved === undefined || secret === undefined) return [entry];
-    const digest = claimOf(secrets, kind, name, "secret-key", secret).value;
-    if (digest === saved.valid || saved.declared?.includes(digest) === false) return [entry];
-    const harmless = stored === undefined ? [] : [withoutRevival(entry, stored)];
-    if (harmless.includes(entry)) return harmless;
-    // Without the saved record, the secret may just as well be newer than the backup.
+    const saved = savedKeys.get(name);
+    if (saved === undefined || !mayBeRevoked(entry, saved, secrets)) return [entry];
+    const stored = find(kind, name);
+    const safePart = stored && withoutRevival(entry, stored);
+    if (safePart === entry) return [entry];
+    // If the backup does not say what files had declared, the secret may just as well be newer than the backup.
     const isLeftOut = server !== undefined && (saved.declared !== undefined || !hasTakenOver);
     const what = `${declaration.source.name} gives the ${NOUNS[kind]} ${name} a key that was not valid in the restored backup`;
     const effect = isLeftOut
       ? "That is not applied. If the key was not revoked, run `qdfs provision FILE`"
       : "If the key was revoked, this undoes the revocation, so change its secret or write `absent = true`";
     warnings.push(`${what}. ${effect}`);
-    return isLeftOut ? harmless : [entry];
+    if (!isLeftOut) return [entry];
+    return safePart === undefined ? [] : [safePart];
   });
   return { due: allowed, warnings };
+}
+
+/** Whether the entry has a secret that was not valid in the backup, and that is not known to be newer than the backup. */
+function mayBeRevoked(entry: Entry, { valid, declared }: SavedSecrets["keys"][number], secrets: SavedSecrets): boolean {
+  const secret = fieldsOf(entry).get("secret-key");
+  if (secret === undefined) return false;
+  const { value: digest } = claimOf(secrets, entry.kind, entry.name, "secret-key", secret);
+  return digest !== valid && (declared === undefined || declared.includes(digest));
 }
 
 /** Returns `entry` itself if it neither replaces the stored secret, nor enables or prolongs the key. */

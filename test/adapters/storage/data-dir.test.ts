@@ -15,6 +15,7 @@ import { join } from "node:path";
 import { type DataDir, openDataDir } from "../../../src/adapters/storage/data-dir.ts";
 import { SqliteNodeStore } from "../../../src/adapters/storage/datanode/node-store.ts";
 import type { ServerRole } from "../../../src/adapters/storage/files/identity.ts";
+import { withDamageAdvice } from "../../../src/adapters/storage/salvage-advice.ts";
 import { openConnection } from "../../../src/adapters/storage/sqlite/driver.ts";
 import { containsItsLog } from "../../../src/adapters/storage/sqlite/open-mark.ts";
 import { Database, LARGE_PAGE_BYTES } from "../../../src/adapters/storage/sqlite/sqlite.ts";
@@ -292,7 +293,14 @@ test("a member that was shut down properly needs no write-ahead log", async () =
 
 test("a database of another disk is refused", async () => {
   const path = await member();
-  expect(() => SqliteNodeStore.open(join(path, "node.db"), "00000000000000ff")).toThrow("belongs to disk abababababababab");
+  const openAsOther = () => {
+    try {
+      SqliteNodeStore.open(join(path, "node.db"), "00000000000000ff");
+    } catch (error) {
+      throw withDamageAdvice(error, path, { role: "datanode" });
+    }
+  };
+  expect(openAsOther).toThrow(/belongs to disk abababababababab.*nor a copy has changed this file.*qdfs salvage/);
 });
 
 describe("after a crash, another program reads the database", () => {

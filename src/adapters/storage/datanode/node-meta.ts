@@ -3,6 +3,7 @@
  * the SuperNode that it follows, what it has heard of other disks, log cursors, and the state of the scrub.
  */
 
+import type { DetailsOf } from "../../../core/base/error-details.ts";
 import { QdfsError } from "../../../core/base/errors.ts";
 import { withIncarnation } from "../../../core/cluster/map/lineage.ts";
 import type { DiskState, NodeWrites } from "../../../core/datanode-ports.ts";
@@ -111,6 +112,7 @@ export class NodeMeta {
       throw new QdfsError(
         "DATA_DIR_UNUSABLE",
         `${this.#database.path} belongs to disk ${owner}, not to this directory's disk ${diskId}`,
+        { foreignDisk: String(owner) } satisfies DetailsOf<"DATA_DIR_UNUSABLE">,
       );
     }
   }

@@ -1,19 +1,16 @@
-/** Translates between the names of DataNodes, which messages use, and their disks, machines and addresses.  Pure. */
+/** Finds the DataNodes that a person means by a name, a disk, a machine or an address. Pure. */
 import { QdfsError } from "../../base/errors.ts";
 import { type NodeNumber, nodeName, parseNodeName } from "../../base/ids.ts";
 import { andList } from "../../base/text.ts";
 import { isAddress, parseAddress } from "../../base/units.ts";
 import { type ClusterMap, type Node, NodeState } from "../../wire/generated/messages.ts";
-import { NO_ADDRESS } from "../map/map.ts";
-import { machineOf, nodesOn } from "./machines.ts";
-import { formatPlace, machineName, nodeLabelIn, placeOf } from "./places.ts";
+import { nodesOn } from "./machines.ts";
+import { machineName, placeOf } from "./places.ts";
 import { lastAddressOf } from "./replacement.ts";
-
-/** A message gives the addresses of at most this many DataNodes. */
-const SHOWN_MAX = 12;
 
 /** `[MACHINE:]/PATH`. An IPv6 address is in brackets. */
 const DISK = /^(?:\[([^\]]+)\]:|([^/:]+):)?(\/(?!\/).*)$/s;
+/** A host name or an IP address, but not `dn-2` or `2`. */
 const MACHINE = /^(?!(?:dn-)?\d*$)(?:[\w.-]+|[\da-f]*:[\da-f]*:[\da-f:]*)$/i;
 
 /** Finds a DataNode in a map. @throws QdfsError NOT_FOUND: there is none at that place; BAD_USAGE: there are several */
@@ -26,8 +23,13 @@ export function parseNodeSelector(text: string): NodeSelector {
 }
 
 /**
- * Parses every way to name DataNodes: `dn-2`, `2`, `/mnt/disk2`, `nas:/mnt/disk2`, `nas`, `HOST:PORT` and `PORT`. A name need not
- * be in the map. A number is a port only if no DataNode ever had it. The selector returns at least one, or throws NOT_FOUND.
+ * Parses every way to name DataNodes:
+ * - by name, as `dn-2` or `2`, which need not be in the map;
+ * - by disk, as `/mnt/disk2` or `nas:/mnt/disk2`;
+ * - by machine, as `nas`;
+ * - by address, as `HOST:PORT`, or as `PORT` if no DataNode ever had that number.
+ *
+ * The selector returns at least one, or throws NOT_FOUND.
  * @throws QdfsError BAD_USAGE
  */
 export function parseNodesSelector(text: string): (map: ClusterMap) => readonly NodeNumber[] {
@@ -94,18 +96,6 @@ export function nodesAt({ nodes }: ClusterMap, address: string): readonly Node[]
   return nodes.filter((node) => [lastAddressOf(node), node.http].some((one) => isAddress(one) && canonical(one) === wanted));
 }
 
-/**
- * A line with the addresses and disks of the DataNodes that a message names, or undefined if there is nothing to add. The message
- * itself is not rewritten, because it may contain file names and commands.
- */
-export function addressLegend(message: string, map: ClusterMap): string | undefined {
-  const words = new Set(message.match(/[\w/-]+/g));
-  const named = map.nodes.filter((node) => words.has(nodeName(node.number)) && lastAddressOf(node) !== NO_ADDRESS);
-  const isExplained = (node: Node): boolean =>
-    message.includes(`${nodeName(node.number)} at ${lastAddressOf(node)}`) || message.includes(nodeLabelIn(map, node.number));
-  return named.every(isExplained) ? undefined : formatAddresses(map, named);
-}
-
 /** @throws QdfsError BAD_USAGE */
 export function onlyOne(map: ClusterMap, found: readonly NodeNumber[], text: string): NodeNumber {
   const [first = 0, second] = found;
@@ -120,15 +110,6 @@ export function onlyOne(map: ClusterMap, found: readonly NodeNumber[], text: str
       : "the name of the one that you mean";
   const place = parseNodeName(text) === undefined ? text : `port ${text}`;
   throw new QdfsError("BAD_USAGE", `${place} belongs to ${andList(found.map(nodeName))}: give ${what}`);
-}
-
-function formatAddresses(map: ClusterMap, nodes: readonly Node[]): string {
-  const shown = nodes.slice(0, SHOWN_MAX).map((node) => {
-    const place = placeOf(map, node);
-    const disk = machineName(node) === machineOf(node) ? place.directory : formatPlace(place);
-    return `${nodeName(node.number)} is ${lastAddressOf(node)}${place.directory ? ` (${disk})` : ""}`;
-  });
-  return `${shown.join(", ")}${nodes.length > SHOWN_MAX ? "; `qdfs nodes` lists the others" : ""}`;
 }
 
 function canonical(address: string): string {

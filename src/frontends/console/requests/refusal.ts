@@ -30,9 +30,9 @@ export async function plainRefusal(rights: Rights, need: Need, cause: unknown): 
   const instead = await alternative(rights, need);
   const advice = instead === undefined ? "Ask" : `You can ${instead}, or ask`;
   // The missing permission may be one that the request only implies, such as that for tags.
-  const { action, doubt }: Partial<PermissionDenied> = cause instanceof PermissionDenied ? cause : {};
+  const { action, whyDenyApplies }: Partial<PermissionDenied> = cause instanceof PermissionDenied ? cause : {};
   const message = `You may not ${activityOf(need)}. ${advice} an administrator for access${action ? ` (s3:${action})` : ""}.`;
-  const remark = doubt === undefined ? "" : ` A Deny applies because ${doubt}.`;
+  const remark = whyDenyApplies === undefined ? "" : ` A Deny applies because ${whyDenyApplies}.`;
   return Object.assign(new QdfsError("ACCESS_DENIED", message + remark), { cause });
 }
 

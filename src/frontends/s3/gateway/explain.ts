@@ -63,15 +63,17 @@ export async function explainAccess(
   const owners = new Owners(client, runtime, keys);
   const need = { ...asked, key: await resolveKey(owners, asked) };
   const authorizer = new Authorizer(owners, contextFor({ ...arrival, signer, nowMs }, need, prefix, delimiter));
-  const { grantor, title, statement } = await authorizer.decideForUser(caller, need);
+  const { grantor, decidedBy, statement } = await authorizer.decideForUser(caller, need);
   const verb = grantor !== undefined ? "allows" : statement === undefined ? "does not allow" : "denies";
   const policy = verb === "does not allow" && need.bucket !== "" ? await owners.gateway.policies.of(need.bucket) : undefined;
   const remark = policy && allowsEarlierUser(policy, caller.user) ? EARLIER_USER : "";
   const shortened = need.key === asked.key ? "" : ` The bucket drops leading slashes, so the key is ${JSON.stringify(need.key)}.`;
   const ofPerson = verb === "does not allow" && caller.person ? remarkOnPredecessor(users, caller.person) : "";
-  const reason = `${title} ${verb} s3:${need.action}.${remark}${ofPerson}${shortened}`;
+  const reason = `${decidedBy} ${verb} s3:${need.action}.${remark}${ofPerson}${shortened}`;
   // Nobody has written the statement with which a disabled group or a missing policy locks a user out.
-  const isLockout = [...caller.policies.granting, ...caller.policies.limiting].some((one) => one.title === title && one.lockout);
+  const isLockout = [...caller.policies.granting, ...caller.policies.limiting].some(
+    (one) => one.title === decidedBy && one.lockout,
+  );
   return { isAllowed: grantor !== undefined, reason, ...(statement && !isLockout && { statement: statement.source }) };
 }
 
