@@ -241,6 +241,8 @@ export interface Damage {
   readonly why: string;
   /** Whole records are unreadable, so scans may leave out files. Other replicas cannot repair that. */
   readonly hidesFiles?: boolean;
+  /** Files of which only the head is known to be wrong. Other replicas can repair that. */
+  readonly heads?: readonly Path[];
 }
 
 /**

@@ -2,8 +2,9 @@
 
 import type { AuditLog } from "../core/access/audit-log.ts";
 import { codeOf, ignoreFailure } from "../core/base/errors.ts";
-import type { NodeNumber } from "../core/base/ids.ts";
+import type { NodeNumber, Path } from "../core/base/ids.ts";
 import { FREE_INODES_MIN } from "../core/base/inodes.ts";
+import { hasOnlyCopies } from "../core/cluster/map/standing.ts";
 import { ADAPTIVE } from "../core/cluster/quorum/quorum-spec.ts";
 import type { ChunkFiles, NodeStore } from "../core/datanode-ports.ts";
 import { FREE_BYTES_MIN, LOW_SPACE_BYTES, QUIET_OPERATIONS_PER_SEC, REUSABLE_BYTES_MIN } from "../core/limits.ts";
@@ -64,6 +65,8 @@ export class Housekeeping {
   readonly #worker: Worker;
   readonly #forecast: SpaceForecast;
   readonly #lostMarks: LostMarks;
+  /** The files with damaged heads that have been queued for repair. */
+  #queuedHeads: ReadonlySet<Path> = new Set();
   #isStoringHeard = false;
   #wasShrinking = false;
   #lastMs = 0;
@@ -137,6 +140,7 @@ export class Housekeeping {
     const wasStalled = runtime.rest.silenceSince(this.#lastMs, HOUSEKEEPING_MS) > 4 * HOUSEKEEPING_MS;
     this.#lastMs = nowMs;
     this.#checkDisk();
+    this.#repairDamagedHeads();
     if (this.#parts.witness.isStoreDue && !this.#isStoringHeard) void this.storeHeard();
     this.#watchPeers(wasStalled, nowMs);
     this.#parts.repairs.scrub.tick();
@@ -183,6 +187,15 @@ export class Housekeeping {
       if (codeOf(error) !== "STORAGE_FULL") throw error;
       replica.full = true;
     }
+  }
+
+  /** Any read of the database can meet a damaged head. Its repair does not wait for the scrub, which may be weeks away. */
+  #repairDamagedHeads(): void {
+    const { store, maps, repairs } = this.#parts;
+    const heads = new Set(store.damage().flatMap(({ heads = [] }) => heads));
+    if (heads.size > 0 && (!repairs.files.hasRoom || hasOnlyCopies(maps.map, maps.self))) return;
+    for (const path of heads.difference(this.#queuedHeads)) if (maps.numberOf(path) !== undefined) repairs.files.suspect(path);
+    this.#queuedHeads = heads;
   }
 
   /** Fetches missed writes periodically from all peers, and at once from each peer that has become reachable again. */

@@ -123,6 +123,7 @@ test("a flipped bit in a head is not served, and is known across a restart until
   expect([headOf("/f1500"), store.register("/f1500")?.ballot]).toEqual(["damaged", ballotOf(1500)]);
   store.close();
   open();
+  expect(store.damage()[0].heads).toEqual(["/f1500"]);
   expect([parts(), check()]).toEqual([["records"], ["records"]]);
   await store.commit(writes({ accepts: [acceptOf("/f1500", 1500)] }));
   expect([parts(), check(), failures()]).toEqual([[], [], []]);

@@ -1,5 +1,5 @@
 /** With two disks and R=1, what one disk has lost does not replace what the other one has. */
-import { afterEach, beforeEach, expect, test } from "bun:test";
+import { afterEach, beforeEach, expect, spyOn, test } from "bun:test";
 import type { Client } from "../../../src/client/client.ts";
 import { COMPARE_PAUSE_MS } from "../../../src/datanode/repair/anti-entropy.ts";
 import { LONG } from "../../support/long.ts";
@@ -53,4 +53,15 @@ test.if(LONG).each([loseFile, damageHead])("the head is restored after %p", asyn
   cluster.runtime.advance(COMPARE_PAUSE_MS);
   cluster.crash(1);
   expect(await read()).toMatchObject({ bytes: BYTES });
+});
+
+test("a head that the database knows to be damaged is restored without a reader or a scrub", () => {
+  const { store } = cluster.disk(2);
+  cluster.runtime.advance(30_000); // the repairs that follow a start have ended by then
+  store.rows.damageHead("/a");
+  cluster.runtime.advance(5_000);
+  expect(store.rows.damagedPath()).toBe("/a");
+  using _ = spyOn(store, "damage").mockReturnValue([{ part: "records", why: "a bit has flipped", heads: ["/a"] }]);
+  cluster.runtime.advance(5_000);
+  expect(store.rows.damagedPath()).toBeUndefined();
 });

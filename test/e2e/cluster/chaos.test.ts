@@ -79,7 +79,7 @@ describe("qdfs chaos", () => {
   test.if(LONG)("with kills alone loses no acknowledged put", async () => {
     using dir = scratch();
     const durationSec = 240;
-    const { faults, operations } = await endsWell(
+    const { faults, faultsTotal, operations } = await endsWell(
       dir.path,
       durationSec,
       "--faults",
@@ -88,8 +88,9 @@ describe("qdfs chaos", () => {
       "300",
     );
     expect(Object.keys(faults).every((kind) => kind.startsWith("kill"))).toBe(true);
-    expect(Object.values(faults).reduce((sum, count) => sum + count, 0)).toBeGreaterThan(durationSec / 6);
-    expect(operations.put?.ok).toBeGreaterThan(durationSec * 20);
+    expect(faultsTotal).toBeGreaterThan(durationSec / 6);
+    // Each kill had acknowledged puts to lose. A slow machine makes fewer of both.
+    expect(operations.put?.ok).toBeGreaterThan(10 * faultsTotal);
   });
 
   test.if(LONG)("with gateways that are killed finds every S3 feature linearizable", async () => {

@@ -15,8 +15,8 @@ const WHY_CHARS_MAX = 300;
 /** Our statements fail in these ways only if they meet values that we have not written. */
 const IMPOSSIBLE = /^SQLITE_(CONSTRAINT|MISMATCH|TOOBIG|ERROR)/;
 
-/** A row of `accepted`. If it is lost, its vote is unknown. Otherwise only its head is wrong. */
-const DamagedRow = v.object({ isLost: v.boolean(), pathSum: v.number(), why: v.string() });
+/** A row of `accepted`. If it is lost, its vote is unknown. Otherwise only the head of `path` is wrong. */
+const DamagedRow = v.object({ isLost: v.boolean(), pathSum: v.number(), path: v.optional(v.string()), why: v.string() });
 type DamagedRow = v.InferOutput<typeof DamagedRow>;
 const Stored = v.object({
   parts: v.array(v.tuple([v.picklist(DAMAGED_PARTS), v.string()])),
@@ -53,7 +53,8 @@ export class KnownDamage {
     const example = rows.find(({ isLost }) => isLost) ?? rows[0];
     const parts = new Map(this.#parts);
     if (example) parts.set("records", example.why + (rows.length > 1 ? `, and ${rows.length - 1} more are damaged` : ""));
-    return [...parts].map(([part, why]) => ({ part, why, ...(part === "records" && this.hasLostRows && { hidesFiles: true }) }));
+    const ofRecords = { heads: rows.flatMap(({ path }) => path ?? []), ...(this.hasLostRows && { hidesFiles: true }) };
+    return [...parts].map(([part, why]) => ({ part, why, ...(part === "records" && ofRecords) }));
   }
 
   get isEmpty(): boolean {

@@ -105,7 +105,7 @@ export class VerifiedRows {
 
   noteHead({ sequence, path }: VerifiedRow): void {
     const why = `the record of ${path} does not match its checksum`;
-    this.#damage.noteRow(sequence, { isLost: false, pathSum: pathSum(path), why });
+    this.#damage.noteRow(sequence, { isLost: false, pathSum: pathSum(path), path, why });
   }
 
   /** The readable rows above `after` and up to `through`, in order. Nothing can be written until the iterator is closed. */
