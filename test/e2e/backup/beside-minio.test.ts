@@ -128,6 +128,8 @@ test.if(WITH_MACHINES)(
       await store.qdfs("restore-backup", "--activate");
       expect(await answersOf(store, ids), from).toEqual(answers);
     };
+    // The three machines have another root key, and a restore disables the service accounts of the former one.
+    const enableKeyOfRoot = (store) => store.qdfs("user", "enable", "key-0");
     const dependsOnAddress = ({ caller, place }) =>
       JSON.stringify([caller.policies, bucketPolicies.get(bucketOf(place))]).includes("aws:SourceIp");
     const expectSameRights = async (store: Access, { isOnLoopback = true } = {}) => {
@@ -141,6 +143,7 @@ test.if(WITH_MACHINES)(
     {
       await using three = await threeMachines();
       await restore(three, ofOne);
+      await enableKeyOfRoot(three);
       await three.qdfs("backup", "--to", ofThree, "--init", ...key);
       await expectSameRights(three, { isOnLoopback: false });
     }
@@ -150,6 +153,7 @@ test.if(WITH_MACHINES)(
     {
       await using one = await oneMachine(newDir(), ["--secure"]);
       await restore(one, ofThree);
+      await enableKeyOfRoot(one);
       await one.qdfs("backup", "--to", inMinio, "--init", ...key);
       await one.qdfs("backup", "--verify", inMinio, ...key);
     }
