@@ -1,6 +1,6 @@
 /**
  * A real cluster on this machine, used from outside: server processes of one executable, signals, and commands as a user would
- * type them. For the demo and the end-to-end tests.
+ * type them. For the benchmarks and the end-to-end tests.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,6 +1,5 @@
 /** Runs the commands of the pages for contributors, exactly as they are written there. */
 import { expect, test } from "bun:test";
-import { runCommand } from "../../../src/tools/run-command.ts";
 import { LONG } from "../../support/long.ts";
 import { TypedDocument } from "../typed.ts";
 
@@ -12,9 +11,4 @@ test.if(LONG)("docs/internals/testing.md works for a developer", async () => {
   await guide.serve("qdfs up --temp");
   expect(await guide.type("check")).toContain("ok");
   expect(guide.left).toEqual([]);
-});
-
-test.if(LONG)("the demo shows what it promises", async () => {
-  const { exit, stdout } = await runCommand(process.execPath, ["src/tools/demo.ts"], { timeoutMs: 900_000 });
-  expect({ exit, stdout: stdout.toString() }).toEqual({ exit: 0, stdout: expect.not.stringContaining("FAILED") });
 });

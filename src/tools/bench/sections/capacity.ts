@@ -4,10 +4,10 @@ import { forEachConcurrently } from "../../../core/base/concurrency/parallel.ts"
 import { formatCount } from "../../../core/base/units.ts";
 import { KIB, MIB } from "../../../core/limits.ts";
 import { BINARY } from "../../repository.ts";
-import { measureTime } from "../../show.ts";
 import { Figures } from "../figures.ts";
 import { applyLoad, keyOf, type Objects, putAndGet, valuesOf } from "../load.ts";
 import { diskBytes, evictFromCache, flushFileSystem, memoryMib, writtenBytes } from "../machine.ts";
+import { measureTime } from "../measure-time.ts";
 import { s3ClientOf } from "../s3-client.ts";
 import { type Section, say } from "../section.ts";
 import { type Client, eventually } from "../store.ts";
