@@ -25,7 +25,7 @@ import { mayFail, superNodesOf } from "../../core/cluster/map/supernodes.ts";
 import { withStanding } from "../../core/cluster/membership/leave.ts";
 import { currentQuorum } from "../../core/cluster/quorum/quorum-in-force.ts";
 import { isOwnersQuorum } from "../../core/cluster/quorum/quorum-source.ts";
-import { formatQuorum, formatQuorumSpec, type QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
+import { formatQuorum, formatQuorumSpec, numbersOf, type QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
 import { isListed } from "../../core/doctor/launch.ts";
 import { stepToSuperNodes } from "../../core/doctor/protection.ts";
 import { type BestProtection, bestProtection } from "../../core/views/best-protection.ts";
@@ -125,10 +125,6 @@ function chooseFor(map: ObservedMap, status: StatusReply, wish: ProtectionWish):
 
 function fitsNow(map: ClusterMap, code: SetStorageRequest): boolean {
   return code.k === 0 || whyCodeDoesNotFit(map, code) === undefined;
-}
-
-function numbersOf({ n, w, r, name }: QuorumSpec): QuorumSpec {
-  return { n, w, r, name };
 }
 
 function formatQuorumChange(map: ObservedMap, quorum: QuorumSpec): string {

@@ -5,7 +5,13 @@ import { Exit, QdfsError } from "../../../core/base/errors.ts";
 import { formatCopies, formatDuration, formatFiles, formatMany, formatSize } from "../../../core/base/units.ts";
 import { formatLagging } from "../../../core/cluster/health/lagging.ts";
 import { currentQuorum } from "../../../core/cluster/quorum/quorum-in-force.ts";
-import { formatQuorum, omitsReplicas, parseQuorumSpec, type QuorumSpec } from "../../../core/cluster/quorum/quorum-spec.ts";
+import {
+  formatQuorum,
+  numbersOf,
+  omitsReplicas,
+  parseQuorumSpec,
+  type QuorumSpec,
+} from "../../../core/cluster/quorum/quorum-spec.ts";
 import { statusTolerance } from "../../../core/register/tolerance.ts";
 import { formatQuorumStatus, formatRebalance, quorumRow } from "../../../core/views/cluster.ts";
 import { formatEffects, quorumEffects } from "../../../core/views/quorum-effects.ts";
@@ -181,10 +187,6 @@ function timesLine(when: "now" | "then", { readMs, writeMs }: QuorumTimes): stri
   if (readMs === null && writeMs === null) return "";
   const words = (ms: number | null) => (ms === null ? "an unknown time" : `about ${formatDuration(ms)}`);
   return `${when}, a read takes ${words(readMs)}, and a write ${words(writeMs)}`;
-}
-
-function numbersOf({ n, w, r, name }: QuorumSpec) {
-  return { n, w, r, name };
 }
 
 function formatQuorumPlan(before: QuorumSpec, reply: SetQuorumReply, waitsFor: readonly string[], dryRun: boolean): string {

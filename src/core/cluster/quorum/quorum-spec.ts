@@ -132,3 +132,8 @@ export function quorumName({ n, w, r, name }: QuorumSpec): string {
   const [found = name] = [...NAMED].find(([known, sizes]) => known !== ADAPTIVE && sizes(n).w === w && sizes(n).r === r) ?? [];
   return found;
 }
+
+/** The quorum alone, without the other fields of a policy. */
+export function numbersOf({ n, w, r, name }: QuorumSpec): QuorumSpec {
+  return { n, w, r, name };
+}

@@ -4,6 +4,7 @@ import { readFile } from "node:fs/promises";
 import { systemCode } from "../../../../core/base/errors.ts";
 import type { Runtime } from "../../../../core/ports.ts";
 import { fetchWithinOrigin, REPEATING_REDIRECTS } from "../../../iam/fetch-within-origin.ts";
+import { skipBody } from "../../skip-body.ts";
 import type { AuditWebhookOptions } from "./options.ts";
 
 export interface Failure {
@@ -18,8 +19,6 @@ export type Post = (lines: string, stop: AbortSignal) => Promise<Failure | undef
 
 /** A firewall in front of a collector answers 403 if an entry looks like an attack. */
 const REFUSALS: readonly number[] = [400, 403, 413, 422];
-/** At most this much of an answer is read. Its content does not matter, but reading it lets the connection be reused. */
-const ANSWER_BYTES_MAX = 64 * 1024;
 /** The files of a client certificate are read again after this time, because they may have been renewed. */
 const CERTIFICATE_MS = 60_000;
 
@@ -55,12 +54,4 @@ export function postTo(options: AuditWebhookOptions, { clock, timers }: Pick<Run
       stop.removeEventListener("abort", abort);
     }
   };
-}
-
-async function skipBody({ body }: Response): Promise<void> {
-  let readBytes = 0;
-  for await (const piece of body ?? []) {
-    readBytes += piece.length;
-    if (readBytes > ANSWER_BYTES_MAX) break;
-  }
 }

@@ -9,7 +9,7 @@ import { connect as connectTls } from "node:tls";
 import type { IClientOptions, IConnackPacket, MqttClient } from "mqtt";
 import { forEachConcurrently } from "../../../../core/base/concurrency/parallel.ts";
 import { batched } from "./batches.ts";
-import type { Refusal, SenderContext, TargetKind } from "./sender.ts";
+import { type Refusal, type SenderContext, type TargetKind, TOO_LARGE } from "./sender.ts";
 
 export interface MqttSettings {
   /** It has no user and no password. */
@@ -35,7 +35,6 @@ const OTHER_VERSION: readonly unknown[] = [1, 132];
 const PACKET_TOO_LARGE = 149;
 /** What a packet needs at most besides its topic and its payload. */
 const PACKET_OVERHEAD_BYTES = 10;
-const TOO_LARGE: Refusal = { reason: "the message is too large" };
 
 class ClosedByBroker extends Error {}
 

@@ -5,7 +5,7 @@ import { unescape as percentDecoded } from "node:querystring";
 import type { NatsConnection, NodeConnectionOptions } from "@nats-io/transport-node";
 import { isAddress } from "../../../../core/base/units.ts";
 import { batched } from "./batches.ts";
-import type { Message, Refusal, Sender, SenderContext, SettingReader, TargetKind } from "./sender.ts";
+import { type Message, type Sender, type SenderContext, type SettingReader, type TargetKind, TOO_LARGE } from "./sender.ts";
 
 export interface NatsSettings {
   readonly address: string;
@@ -25,7 +25,6 @@ const SUBJECT = /^(?![*>](?:\.|$))[^\s.]+(?:\.(?![*>](?:\.|$))[^\s.]+)*$/;
 const EXCEEDS_STREAM_LIMIT = 10_054;
 /** The server's `max_payload` includes the headers, which are empty but for their first and last line. */
 const HEADER_BYTES = 12;
-const TOO_LARGE: Refusal = { reason: "the message is too large" };
 
 export const NATS: TargetKind<NatsSettings> = {
   name: "nats",

@@ -131,3 +131,5 @@ export interface Refusal {
   /** Only for a webhook: the HTTP status. */
   readonly status?: number | undefined;
 }
+
+export const TOO_LARGE: Refusal = { reason: "the message is too large" };

@@ -2,6 +2,7 @@
 
 import { unescape as percentDecoded } from "node:querystring";
 import { fetchWithinOrigin, REPEATING_REDIRECTS } from "../../../iam/fetch-within-origin.ts";
+import { skipBody } from "../../skip-body.ts";
 import type { Refusal, TargetKind } from "./sender.ts";
 
 export interface WebhookSettings {
@@ -11,8 +12,6 @@ export interface WebhookSettings {
   readonly authorization?: string | undefined;
 }
 
-/** At most this much of an answer is read. Its content does not matter, but reading it lets the connection be reused. */
-const ANSWER_BYTES_MAX = 64 * 1024;
 /** These statuses describe the receiver or a proxy in front of it. Any other failure may concern only one notification. */
 const UNAVAILABLE: readonly number[] = [408, 429, 502, 503, 504];
 const NO_CERTIFICATE = "qdfs sends webhooks a token, but no certificate";
@@ -65,12 +64,4 @@ async function post({ url, authorization }: WebhookSettings, body: string, signa
   const { ok, status } = answer;
   if (UNAVAILABLE.includes(status)) throw new Error(`it answered with status ${status}`);
   return ok ? undefined : { status, reason: `HTTP status ${status}` };
-}
-
-async function skipBody({ body }: Response): Promise<void> {
-  let readBytes = 0;
-  for await (const piece of body ?? []) {
-    readBytes += piece.length;
-    if (readBytes > ANSWER_BYTES_MAX) break;
-  }
 }
