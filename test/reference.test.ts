@@ -74,7 +74,7 @@ test("the table of findings has the kinds that backups store, and no kind that n
 const NOT_FOR_USERS =
   `QDFS_PARENT QDFS_PARENT_SECRET QDFS_CHAOS_MOVED QDFS_CHILD_OF_BENCH QDFS_MOUNT_LOG PATH BUN_TMPDIR SQLITE_USE_URI
   QDFS_ADMIN_TOKEN QDFS_JOIN_TOKEN QDFS_RECOVERY_KEY QDFS_CONSOLE_LINK JOURNAL_STREAM
-  QDFS_BACKUP_HEARTBEAT QDFS_PARENT_ANCHOR QDFS_OWN_CLUSTER QDFS_OWNER_ONLY`.split(/\s+/);
+  QDFS_BACKUP_HEARTBEAT QDFS_PARENT_ANCHOR QDFS_OWN_CLUSTER QDFS_OWNER_ONLY QDFS_TEST_PARTITIONS`.split(/\s+/);
 
 test("every variable that the source names is in the reference, or belongs to a flag", async () => {
   const servers = await Promise.all(VERBS.filter(({ name }) => SERVERS.includes(name)).map(runnablesOf));
