@@ -5,11 +5,12 @@ import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { forEachConcurrently } from "../../../src/core/base/concurrency/parallel.ts";
 import { unzip } from "../../../src/core/base/zip/zip.ts";
-import { BROWSER, flawsOf, isTooWide, TestBrowser } from "../../frontends/console/browser.ts";
+import { BROWSER, findBrowser, flawsOf, isTooWide, TestBrowser } from "../../frontends/console/browser.ts";
 import { allow, deny, ROOT_KEY, SharedConsole, secretOf, userWith } from "../../frontends/console/shared-console.ts";
 import { bytesOf, scratch, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 
+const HAS_PDF_VIEWER = LONG && findBrowser("Chromium") !== undefined;
 const SCRIPT = '<script>localStorage.setItem("ran", "yes")</script>';
 const PDF = `%PDF-1.1
 1 0 obj <</Type /Catalog /Pages 2 0 R /OpenAction 4 0 R>> endobj
@@ -50,8 +51,8 @@ describe.if(LONG && BROWSER !== undefined)("the file browser", () => {
   const focused = (text: string) => page.locator(":focus", { hasText: text }).waitFor();
   const expectUsable = async () => expect([await flawsOf(page), await isTooWide(page)]).toEqual([[], false]);
 
-  async function open(place: string, width = 1366, user = "anna") {
-    page = await browser.open(new URL(served.link).host, place, {
+  async function open(place: string, width = 1366, user = "anna", opener = browser) {
+    page = await opener.open(new URL(served.link).host, place, {
       width,
       colours: width < 500 ? "dark" : "light",
       shows: "form",
@@ -239,8 +240,9 @@ describe.if(LONG && BROWSER !== undefined)("the file browser", () => {
     },
   );
 
-  test("previews images, videos and PDF documents, and runs no stored script", async () => {
-    await open("files/docs/media");
+  test.if(HAS_PDF_VIEWER)("previews images, videos and PDF documents, and runs no stored script", async () => {
+    await using whole = await TestBrowser.start("Chromium");
+    await open("files/docs/media", 1366, "anna", whole);
     await put("/docs/media/a.html", SCRIPT, { contentType: "text/html" });
     await put("/docs/media/a.svg", `<svg xmlns="http://www.w3.org/2000/svg" width="70" height="70">${SCRIPT}</svg>`);
     await put("/docs/media/fake.pdf", `<html>${SCRIPT}</html>`, { contentType: "text/html" });
@@ -279,6 +281,7 @@ describe.if(LONG && BROWSER !== undefined)("the file browser", () => {
     for (const call of ["content?path=/docs/media/a.html", "view?path=/docs/media/a.svg&current=1"])
       await downloaded(() => page.evaluate(`location.assign("api/${call}")`));
     expect(await page.evaluate('localStorage.getItem("ran")')).toBeNull();
+    expect(whole.complaints.filter((one) => !one.includes("Failed to load resource"))).toEqual([]);
   });
 
   test("a reader finds its own folder, and sees no deleted content and no button for a change", async () => {

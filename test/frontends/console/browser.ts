@@ -5,11 +5,19 @@ import { type Browser, chromium, firefox, type Page } from "playwright-core";
 import { MUST_NOT_SKIP } from "../../support/long.ts";
 import { HANG_MS } from "../../support/patience.ts";
 
-/** The names of each browser's executable. The first is also the name of Debian's package. */
-const PROGRAMS = { Chromium: ["chromium", "chromium-browser", "google-chrome"], Firefox: ["firefox-esr", "firefox"] };
+const CHROMIUM = ["chromium", "chromium-browser", "google-chrome"];
+/**
+ * The names of each browser's executable. The first is also the name of Debian's package. Chromium's headless shell renders pages
+ * as the whole browser does, and opens one in a quarter of the CPU time. It has no PDF viewer.
+ */
+const PROGRAMS = {
+  "headless Chromium": ["chromium-headless-shell", ...CHROMIUM],
+  Chromium: CHROMIUM,
+  Firefox: ["firefox-esr", "firefox"],
+};
 type Engine = keyof typeof PROGRAMS;
 
-export const BROWSER = findBrowser("Chromium");
+export const BROWSER = findBrowser("headless Chromium");
 
 /**
  * The path of a browser; undefined: there is none, so tests that need one are skipped, and a line says so. Automatic runs install
@@ -55,16 +63,15 @@ export class TestBrowser implements AsyncDisposable {
     this.#browser = browser;
   }
 
-  static async start(engine: Engine = "Chromium"): Promise<TestBrowser> {
+  static async start(engine: Engine = "headless Chromium"): Promise<TestBrowser> {
     const env = { ...process.env, LC_ALL: "C.UTF-8" }; // otherwise it may not find files with names such as é.txt
+    const executablePath = findBrowser(engine) ?? "";
     if (engine === "Firefox") {
       // This channel drives an ordinary Firefox through WebDriver BiDi. Without DNS, it cannot look for its maker's servers.
       const firefoxUserPrefs = { "network.dns.disabled": true, "network.proxy.type": 0 };
-      return new TestBrowser(
-        await firefox.launch({ channel: "moz-firefox", executablePath: findBrowser(engine), firefoxUserPrefs, env }),
-      );
+      return new TestBrowser(await firefox.launch({ channel: "moz-firefox", executablePath, firefoxUserPrefs, env }));
     }
-    return new TestBrowser(await chromium.launch({ executablePath: BROWSER ?? "", args: ["--disable-gpu", ...QUIET], env }));
+    return new TestBrowser(await chromium.launch({ executablePath, args: ["--disable-gpu", ...QUIET], env }));
   }
 
   /** `http`: the address of a server, or an HTTPS URL. `place`: the part of the address behind `#/`. */

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { Client } from "../../../src/client/client.ts";
 import { PUBLIC_ACL } from "../../../src/frontends/s3-protocol/attributes.ts";
 import { LONG } from "../../support/long.ts";
-import { findBrowser, flawsOf, isTooWide, TestBrowser } from "./browser.ts";
+import { BROWSER, flawsOf, isTooWide, TestBrowser } from "./browser.ts";
 import { allow, deny, ROOT_KEY, SharedConsole, userWith, type Visitor } from "./shared-console.ts";
 
 let served: SharedConsole;
@@ -111,10 +111,10 @@ test("not even the root key can shorten the period for which the past is kept", 
   expect((await root.call("GET bucket-keep", { name: "kept" })).json.keepMs).toBe(7_200_000);
 });
 
-test.if(LONG && findBrowser("Chromium") !== undefined)("the page keeps, shows and restores the past of a bucket", async () => {
+test.if(LONG && BROWSER !== undefined)("the page keeps, shows and restores the past of a bucket", async () => {
   await served.buckets.create("photos", "test");
   for (const name of ["cat.jpg", "notes.txt", "trip/beach.jpg"]) await put(`/photos/${name}`, name);
-  await using browser = await TestBrowser.start("Chromium");
+  await using browser = await TestBrowser.start();
   const page = await browser.open(new URL(served.link).host, "buckets/photos", { shows: "form" });
   const press = (name: string) => page.getByRole("button", { name, exact: true }).click();
   const fill = (label: string, text: string) => page.getByLabel(label, { exact: true }).fill(text);
