@@ -1,6 +1,7 @@
 /** The trash of names that moved files have left. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { DAY_MS } from "../../../src/core/base/units.ts";
+import { setGrant } from "../../../src/frontends/console/access/grant-changes.ts";
 import { allow, ROOT_KEY, SharedConsole, userWith, type Visitor } from "./shared-console.ts";
 
 let served: SharedConsole;
@@ -27,8 +28,13 @@ beforeAll(async () => {
     served.buckets.create("docs", "test"),
     served.buckets.create("versioned", "test", true),
     served.buckets.create("kept", "test", false, { keep: { forMs: DAY_MS, isOwn: true } }),
-    served.changeUsers(userWith("anna", allow(["*"], ["docs", "docs/*"]))),
   ]);
+  await served.changeUsers(
+    userWith("anna", allow(["*"], ["docs", "docs/*"])),
+    userWith("bert"),
+    setGrant({ user: "bert" }, { path: "/docs/team/", level: "write" }),
+    userWith("uploader", allow(["PutObject"])),
+  );
   [root, anna] = await Promise.all([served.signIn(ROOT_KEY.accessKey), served.signIn("anna")]);
 });
 
@@ -49,6 +55,26 @@ test("the row of an old name restores the moved file, and not the deleted one", 
   await cover(path);
   await root.call("POST restore-files", {}, await trashOf("/docs/old-name", root, { withMoved: "" }));
   expect(await textOf(path)).toBe("later");
+});
+
+test("the row of an old name says if it stands in the place of a deleted file", async () => {
+  await cover("/docs/covering/a");
+  await put("/docs/covering/b", "moved").then(() => served.s3.client.move("/docs/covering/b", "/docs/covering/c"));
+  const rows = await trashOf("/docs/covering", root, { withMoved: "" });
+  expect(rows.map(({ coversDeleted }) => coversDeleted)).toEqual([true, false]);
+});
+
+test("the trash of all buckets offers only what the user may do in one of them", async () => {
+  const offeredTo = async (visitor: Visitor) => {
+    const { maySeeTrash, mayWrite, mayPurge } = (await visitor.call("GET folder-rights", { path: "/" })).json;
+    return [maySeeTrash, mayWrite, mayPurge];
+  };
+  expect(await Promise.all([root, anna, await served.signIn("bert"), await served.signIn("uploader")].map(offeredTo))).toEqual([
+    [true, true, true],
+    [true, true, true],
+    [true, true, false],
+    [false, false, false],
+  ]);
 });
 
 test("a file that was edited or restored before its move is not in the trash, and uses up no place on a page", async () => {

@@ -109,10 +109,10 @@ export async function tree(request: UncheckedRequest, path: string, page: Page):
   return { entries: entries.map(shownName), next: more ? (entries.at(-1)?.name ?? "") : "", incomplete };
 }
 
-/** Which buttons are of use in a folder. The rights in the root folder differ from bucket to bucket, so none is ruled out. */
+/** Which buttons are of use in a folder. */
 export async function folderRights(request: UncheckedRequest, path: string): Promise<FolderRights> {
-  if (path === ROOT) return ALL_RIGHTS;
   const { rights } = request;
+  if (path === ROOT) return rights.isOperator ? ALL_RIGHTS : await rightsInAnyBucket(request);
   const trash = onFolder("ListBucketVersions", path, { isRecursive: true });
   const may = (action: Need["action"]) => rights.mayChangeBelow(action, trash.bucket, trash.listing?.prefix ?? "");
   const [mayWrite, hasTrash] = [await may("PutObject"), await maySeeTrash(request, path)];
@@ -123,6 +123,23 @@ export async function folderRights(request: UncheckedRequest, path: string): Pro
     maySeeTrash: hasTrash,
     trashOnlyBelow: hasTrash && !(await rights.allows(trash)),
     mayPublish: (await Promise.all(toPublish(path).map(rights.allows))).every(Boolean),
+    mayPurge: await may("DeleteObjectVersion"),
+  };
+}
+
+/** The root folder and its trash show all buckets, so a button is of use there if it is in one of them. */
+async function rightsInAnyBucket(request: UncheckedRequest): Promise<FolderRights> {
+  const { rights } = request;
+  const buckets = (await unlessDenied(rights.visibleBuckets())) ?? [];
+  const may = async (action: Need["action"]): Promise<boolean> => {
+    for (const { name } of buckets) if (await rights.mayChangeBelow(action, name, "")) return true;
+    return false;
+  };
+  return {
+    mayWrite: await may("PutObject"),
+    mayDelete: await may("DeleteObject"),
+    maySeeTrash: buckets.length > 0 && (await maySeeTrash(request, ROOT)),
+    mayPublish: false,
     mayPurge: await may("DeleteObjectVersion"),
   };
 }

@@ -10,7 +10,7 @@ import { MOVED_TYPE } from "../../../core/register/file-id.ts";
 import { mustStay } from "../../../core/register/history.ts";
 import type { ListEntry } from "../../../core/wire/generated/messages.ts";
 import { bucketOf } from "../../buckets/bucket-name.ts";
-import { hasBegun, storedVersions } from "../../buckets/versions.ts";
+import { earlierDeleted, hasBegun, recentVersions, storedVersions } from "../../buckets/versions.ts";
 import type { TrashEntry } from "../models/file-model.ts";
 import type { ConsoleRequest } from "../requests/call.ts";
 import { settingsOf } from "../requests/deletion-rules.ts";
@@ -40,6 +40,7 @@ export async function trashEntry(request: ConsoleRequest, entry: ListEntry): Pro
     showsRules && content && deletion ? discardedAtMs(lifecycle, path, content, deletion.writtenAtMs, newerOld) : NEVER;
   const byHistoryMs = keptUntilMs(keep, content ?? entry, deletion ?? entry);
   const expiresAtMs = Math.max(byHistoryMs, Math.min(byAgeMs, byRuleMs));
+  const isMoved = deletion?.contentType === MOVED_TYPE;
   return {
     ...shownEntry(entry),
     sizeBytes: content?.sizeBytes ?? entry.sizeBytes,
@@ -48,7 +49,8 @@ export async function trashEntry(request: ConsoleRequest, entry: ListEntry): Pro
     ...(!showsRules && { mayExpireEarlier: true }),
     isVersioned,
     isInHistory: ownKeepMs(keep) !== undefined && byHistoryMs > request.client.timeMs(),
-    isMoved: deletion?.contentType === MOVED_TYPE,
+    isMoved,
+    coversDeleted: isMoved && (await earlierDeleted(request, path, await recentVersions(request, path))) !== undefined,
   };
 }
 

@@ -25,6 +25,8 @@ export interface TrashEntry extends Entry {
   readonly isInHistory: boolean;
   /** Whether this is the old name of a moved file. */
   readonly isMoved: boolean;
+  /** Whether the old name also keeps an earlier, deleted file. A listing has only one entry for each name. */
+  readonly coversDeleted: boolean;
 }
 
 /** The answer to `GET /api/keeping`: what becomes of the files that are deleted in a folder. */

@@ -222,6 +222,7 @@ function Deleted({ entry, rights, isSelected, onToggle, shownFolder, onChoose }:
           {isFile ? formatSize(sizeBytes) : "Folder"}, {isMoved ? "moved or renamed" : "deleted"} {when(changedAtMs)}
           {by && ` by ${by}`}. {expiry}
           {entry.mayExpireEarlier && ", unless a lifecycle rule deletes it earlier"}.
+          {entry.coversDeleted && " An earlier file of this name is in the trash, too. To list it, hide the old names."}
           {entry.isInHistory && " The bucket's history keeps it."}{" "}
           {markerOf(folder) !== markerOf(shownFolder) && (
             <a href={routeOf("trash", folder)} aria-label={`Show only this folder: ${folder}`}>
