@@ -27,6 +27,7 @@ inBrowser("a change of the quorum that waits for a dead node is shown as waiting
 
   await cluster.ok(["quorum", "set", "read-optimized", "--no-wait"]);
   await see("The quorum is still n=3,w=2,r=2. The change to n=3,w=3,r=1 waits");
+  expect(await text()).not.toContain("`");
   await press("majority");
   await see("Take the change back");
   expect(await flawsOf(page)).toEqual([]);
@@ -51,9 +52,22 @@ inBrowser("a change of the quorum that waits for a dead node is shown as waiting
   await see(/^dn-3 .* is down/);
   for (const event of await page.locator(".events li").allInnerTexts()) expect(event.split(cluster.dir).length).toBeLessThan(3);
 
+  // The page is opened with a status that still has the change, while the preview knows that it was taken back.
+  const { promise: released, resolve: release } = Promise.withResolvers<void>();
+  await page.route(/api\/status/, (route) => released.then(() => route.continue()));
+  await page.waitForRequest(/api\/status/);
   await cluster.ok(["quorum", "set", "n=3,w=2,r=2"]);
   await open("quorum");
-  await see("In effect since");
+  await see("Reads tolerate");
+  expect(await text()).not.toContain("would be refused");
+  release();
+  await see(/In effect since .*: n=3,w=2,r=2/);
+
+  // An open page follows a change, and does not propose the old quorum.
+  await cluster.node(2).start();
+  await cluster.ok(["quorum", "set", "read-optimized"]);
+  await see(/In effect since .*: n=3,w=3,r=1/);
+  expect(await page.locator(".stepper output").allInnerTexts()).toEqual(["3", "3", "1"]);
 });
 
 inBrowser("full disks are full and not down, and count for no put", async () => {

@@ -215,6 +215,19 @@ test("four directories on one disk tolerate no failed disk", () => {
   expect([spare.disks, nodes[0].ifItDied]).toEqual([0, "no outage; if its shared disk fails, no copy of any file would be left"]);
 });
 
+test("the fault tolerance speaks of failures only if a DataNode has failed", () => {
+  const worlds = [{ dead: [2] }, { dead: [1, 2] }, { full: [1, 2, 3, 4] }].map((world) => observationsOf(world));
+  const verdicts = [observedMembers({ leader: 1, away: [] }), ...worlds].map((world) => statusOf(world).spare.verdict);
+  expect(verdicts).toEqual(["1 disk failure", "No further failure", "Exceeded", "None without an outage"]);
+});
+
+test("the advice for several full disks is given once", () => {
+  const raised = [1, 2, 3, 4].map((node) => ({ node, alarm: { kind: "disk-full", count: 1, words: ["the disk is full"] } }));
+  const { findings } = statusOf(observationsOf({ full: [1, 2, 3, 4], status: { raised } }));
+  expect(findings.filter(({ what }) => what.includes("new data is refused"))).toHaveLength(4);
+  expect(findings.filter(({ fixes }) => fixes.some(({ command }) => command.includes("--reclaimable")))).toHaveLength(1);
+});
+
 test("a finding keeps its id while its words count the time", () => {
   const after = (time: string) => {
     const raised = [{ node: 2, alarm: { kind: "down", count: 1, words: [`down, no heartbeat for ${time}`] } }];

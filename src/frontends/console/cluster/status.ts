@@ -209,12 +209,21 @@ function spareCopies({ map, status }: Observations, live: ReadonlySet<NodeNumber
   });
   copies.sort((a, b) => a.state.localeCompare(b.state)); // those that answer first
   const { reads, writes } = tolerance.disks;
+  const disks = Math.min(reads, writes);
   return {
-    disks: Math.min(reads, writes),
+    disks,
+    verdict: formatSpare(disks, tolerance.hasFailures),
     words: formatTolerance(tolerance),
     copies,
     need: Math.max(worst?.w ?? 0, worst?.r ?? 0),
   };
+}
+
+/** Writes also stop without any failure, when the disks are full. */
+function formatSpare(disks: number, hasFailures: boolean): string {
+  if (disks > 0) return formatMany(disks, "disk failure");
+  if (!hasFailures) return "None without an outage";
+  return disks < 0 ? "Exceeded" : "No further failure";
 }
 
 const COMMENT = "   # ";
@@ -225,7 +234,10 @@ function shownFinding(
 ): ShownFinding {
   const id = `${kind} ${earlier.filter((one) => one.kind === kind).length}`;
   const more = count > examples.length && examples.length > 1 ? [`… of ${formatCount(count)}`] : [];
-  return { id, severity, what: capital(what), details: [...examples, ...more].map(capital), fixes: fix.map(shownCommand) };
+  // All disks of a store fill up together, and the advice for each of them is the same.
+  const isRepeated = fix.length > 0 && fix.join("\n") === earlier.at(-1)?.fix.join("\n");
+  const details = [...examples, ...more, ...(isRepeated ? ["the advice above applies here, too"] : [])];
+  return { id, severity, what: capital(what), details: details.map(capital), fixes: isRepeated ? [] : fix.map(shownCommand) };
 }
 
 function shownCommand(line: string): Command {

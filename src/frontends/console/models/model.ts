@@ -79,10 +79,16 @@ export interface Status {
   /** The target of an unfinished change of the quorum. `moves` says what it waits for. */
   readonly nextQuorum: Quorum | null;
   /**
-   * How many more disks may fail so that reads and writes continue, or -1 if too many have. `words` has all figures, and `copies`
-   * the replicas of the partition with the smallest margin.
+   * How many more disks may fail so that reads and writes continue, or -1 if too many have. `verdict` is that in a few words,
+   * `words` has all figures, and `copies` the replicas of the partition with the smallest margin.
    */
-  readonly spare: { readonly disks: number; readonly words: string; readonly copies: readonly Copy[]; readonly need: number };
+  readonly spare: {
+    readonly disks: number;
+    readonly verdict: string;
+    readonly words: string;
+    readonly copies: readonly Copy[];
+    readonly need: number;
+  };
   /** Partition counts. `short` counts those with an unavailable replica. */
   readonly partitions: { readonly all: number; readonly short: number };
   /** The erasure code, as in `4+2`, and the progress of encoding. Null if there is no code and no shard. */
@@ -154,6 +160,7 @@ export interface ShownFinding {
   readonly severity: Severity;
   readonly what: string;
   readonly details: readonly string[];
+  /** Empty also if they are those of the finding before this one. */
   readonly fixes: readonly Command[];
 }
 

@@ -8,7 +8,7 @@ import type { ClusterEvent } from "../../../../core/wire/generated/messages.ts";
 import type { Moves, Scrub, Severity, Status } from "../../models/model.ts";
 import { Loaded } from "../common/loaded.tsx";
 import { Failure } from "../common/notice.tsx";
-import { Gauge, Mark } from "../common/parts.tsx";
+import { Gauge, Mark, Sentence } from "../common/parts.tsx";
 import { ask, useAnswer } from "../common/server.ts";
 import { dayOf, timeOfDay, when } from "../common/times.ts";
 import { type Group, groupsOf, placeOf } from "./node-name.tsx";
@@ -65,7 +65,9 @@ function Running({ status, scrubs }: ScrubsProps) {
           <li class="job" key={title}>
             <div>
               <h3>{title}</h3>
-              <p>{words}</p>
+              <p>
+                <Sentence>{words}</Sentence>
+              </p>
             </div>
             {done !== undefined && (
               <div>

@@ -2,7 +2,7 @@ import { shellCommand } from "../../../../core/base/shell.ts";
 import { formatCount, formatDuration, formatFiles, formatShareOfFiles, formatSize } from "../../../../core/base/units.ts";
 import type { DrainPreview, Node, ResponseTimes, Status, SuperNode } from "../../models/model.ts";
 import { Loaded } from "../common/loaded.tsx";
-import { Command, Disk, State } from "../common/parts.tsx";
+import { Command, Disk, Sentence, State } from "../common/parts.tsx";
 import { ask, type Reading, useAnswer } from "../common/server.ts";
 import { NodeFileList } from "./node-files.tsx";
 import { type Group, groupsOf, NodeName, NodeNames } from "./node-name.tsx";
@@ -229,7 +229,9 @@ function Leaving({ node: { id } }: { readonly node: Node }) {
     return (
       <section>
         <h2>This node cannot be drained now</h2>
-        <p class="soft">{answer.refusal}.</p>
+        <p class="soft">
+          <Sentence>{answer.refusal}</Sentence>.
+        </p>
       </section>
     );
   return (

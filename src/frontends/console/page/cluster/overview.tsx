@@ -8,7 +8,7 @@ import {
 } from "../../../../core/base/units.ts";
 import type { Backup, Capacity, Mirror, Node, ShownFinding, Status } from "../../models/model.ts";
 import { FirstSteps } from "../common/first-steps.tsx";
-import { Command, Copies, Disk, Gauge, Mark, NEARLY_FULL, State } from "../common/parts.tsx";
+import { Command, Copies, Disk, Gauge, Mark, NEARLY_FULL, Sentence, State } from "../common/parts.tsx";
 import { routeOf } from "../common/routes.ts";
 import { useAnswer } from "../common/server.ts";
 import { type Group, groupsOf, NodeNames } from "./node-name.tsx";
@@ -31,7 +31,9 @@ export function Overview({ status }: { readonly status: Status }) {
       <header class="health">
         <Mark severity={headline.severity} />
         <div>
-          <h1>{headline.sentence}</h1>
+          <h1>
+            <Sentence>{headline.sentence}</Sentence>
+          </h1>
           {headline.risk && <p class="warning">{headline.risk}</p>}
           {wrong.length > 0 && <p class="soft">The checks have found {formatMany(wrong.length, "problem")}, listed below.</p>}
         </div>
@@ -204,12 +206,11 @@ function Mirrors({ mirrors }: { readonly mirrors: readonly Mirror[] }) {
 /** How many more disks can fail before a request fails. */
 function FaultTolerance({ status: { headline, spare, quorum, storage } }: { readonly status: Status }) {
   const isSingleCopy = quorum.n === 1 && storage === null;
-  const atLimit = isSingleCopy ? "No redundancy" : spare.disks < 0 ? "Exceeded" : "No further failure";
   return (
     <div>
       <dt>Fault tolerance</dt>
       <dd class={spare.disks <= 0 && !isSingleCopy && headline.severity !== "note" ? headline.severity : ""}>
-        {spare.disks <= 0 ? atLimit : formatMany(spare.disks, "disk failure")} {!isSingleCopy && <Copies {...spare} />}
+        {isSingleCopy ? "No redundancy" : spare.verdict} {!isSingleCopy && <Copies {...spare} />}
         <small>{isSingleCopy ? "keep a backup of your files" : spare.words}</small>
       </dd>
     </div>
@@ -233,9 +234,13 @@ function Findings({ findings, label }: { readonly findings: readonly ShownFindin
         <li class="finding" key={id}>
           <Mark severity={severity} />
           <div>
-            <h2>{what}</h2>
+            <h2>
+              <Sentence>{what}</Sentence>
+            </h2>
             {details.map((detail, at) => (
-              <p key={at}>{detail}</p>
+              <p key={at}>
+                <Sentence>{detail}</Sentence>
+              </p>
             ))}
           </div>
           <div class="fixes">

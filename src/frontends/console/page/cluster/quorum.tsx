@@ -6,7 +6,7 @@ import { REPLICAS_MAX } from "../../../../core/limits.ts";
 import type { Quorum, QuorumEffects, QuorumPreview, QuorumTimes, Status } from "../../models/model.ts";
 import { Loaded } from "../common/loaded.tsx";
 import { Failure } from "../common/notice.tsx";
-import { Command } from "../common/parts.tsx";
+import { Command, Sentence } from "../common/parts.tsx";
 import { ask, useAnswer } from "../common/server.ts";
 import { when } from "../common/times.ts";
 import { Race, type Runner } from "./race.tsx";
@@ -18,7 +18,9 @@ const PREVIEW_AGAIN_MS = 30_000;
 const PRESETS = ["majority", "read-optimized", "write-optimized"];
 
 export function QuorumView({ status: { quorum: now, nextQuorum, moves, headline, nodes } }: { readonly status: Status }) {
-  const [chosen, choose] = useState<Quorum>({ n: now.n, w: now.w, r: now.r });
+  // Until the user chooses another one, the page follows the quorum in force.
+  const [own, choose] = useState<Quorum>();
+  const chosen = own ?? { n: now.n, w: now.w, r: now.r };
   const { n, w, r } = chosen;
   const timesNow = useTimes(now.n);
   const timesThen = useTimes(n === now.n ? undefined : n);
@@ -41,15 +43,17 @@ export function QuorumView({ status: { quorum: now, nextQuorum, moves, headline,
         <h1>Quorum</h1>
         <p class="soft">
           How many copies each file has, how many of them a write waits for, and how many a read asks.{" "}
-          {now.sinceMs !== null && `In effect since ${when(now.sinceMs)}.`}
+          {now.sinceMs !== null && `In effect since ${when(now.sinceMs)}: ${specOf(now)}.`}
           {now.sinceMs === null && nextQuorum === null && "This quorum is not in effect everywhere yet."}
         </p>
         {nextQuorum && (
           <p class="banner warning">
             The quorum is still {specOf(now)}.{" "}
-            {moves?.waitsFor.length
-              ? `The change to ${specOf(nextQuorum)} waits: ${moves.waitsFor.join("; ")}.`
-              : `The change to ${specOf(nextQuorum)} has not finished yet.`}
+            <Sentence>
+              {moves?.waitsFor.length
+                ? `The change to ${specOf(nextQuorum)} waits: ${moves.waitsFor.join("; ")}.`
+                : `The change to ${specOf(nextQuorum)} has not finished yet.`}
+            </Sentence>
           </p>
         )}
       </header>
@@ -264,6 +268,8 @@ interface PlanProps extends Pick<QuorumPreview, "plan" | "warning"> {
 
 /** The cost of the quorum change and its command, or why the cluster would refuse it. */
 function Plan({ quorum: { n, w, r }, isCurrent, plan, warning }: PlanProps) {
+  // The preview can be newer than the status. It has neither if the quorum has come into force meanwhile.
+  if (plan === undefined && warning === undefined) return null;
   const action = isCurrent ? "Take the change back" : "Apply this quorum";
   return (
     <section>
@@ -277,7 +283,11 @@ function Plan({ quorum: { n, w, r }, isCurrent, plan, warning }: PlanProps) {
               plan.aboutMs > 0 &&
               `That takes roughly ${formatDuration(plan.aboutMs)}, and interrupts no requests.`}
           </p>
-          {plan.waitsFor.length > 0 && <p class="banner warning">The change cannot finish now: {plan.waitsFor.join("; ")}.</p>}
+          {plan.waitsFor.length > 0 && (
+            <p class="banner warning">
+              The change cannot finish now: <Sentence>{plan.waitsFor.join("; ")}</Sentence>.
+            </p>
+          )}
           <Command>{shellCommand`qdfs quorum set n=${n},w=${w},r=${r}`}</Command>
         </>
       )}

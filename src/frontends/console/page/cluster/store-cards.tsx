@@ -152,7 +152,10 @@ function Reclaimable({ status }: Props) {
           {row("Old versions", sizes.oldVersionBytes)}
           {row("Unfinished uploads", uploadBytes, formatUploads(uploads))}
         </ul>
-        <Remark>Free it on a bucket's page. What a lock or a bucket's history protects stays.</Remark>
+        <Remark>
+          Free it on a bucket's page. What a lock or a bucket's history protects stays, and so does data that is shared with a
+          current file.
+        </Remark>
       </>
     );
   };

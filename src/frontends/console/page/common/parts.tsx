@@ -46,6 +46,16 @@ export function ExactName({ name }: { readonly name: string }) {
   );
 }
 
+/** A sentence from the server. What it has in backticks is shown as code, and no line ends within the name of a node. */
+export function Sentence({ children }: { readonly children: string }) {
+  const shown = (part: string, index: number): ComponentChildren => {
+    if (index % 2 === 0) return part;
+    if (part.startsWith("`")) return <code class="typed">{part.slice(1, -1)}</code>;
+    return <span class="unbroken">{part}</span>;
+  };
+  return <>{children.split(/(`qdfs [^`]+`|\b[ds]n-\d+\b)/).map(shown)}</>;
+}
+
 /** Browsers offer the Clipboard API only over HTTPS or on localhost. Elsewhere, the older command copies a selection. */
 async function copyText(text: string, element: HTMLElement): Promise<boolean> {
   try {
