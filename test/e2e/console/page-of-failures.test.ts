@@ -40,6 +40,11 @@ describe.if(LONG && BROWSER !== undefined)("the page of a cluster with killed no
     await see("qdfs quorum set n=3,w=1,r=3");
   });
 
+  test("each of two quick clicks changes a quorum", async () => {
+    await page.getByRole("button", { name: "Write quorum: more" }).dblclick({ delay: 50 });
+    expect(await page.locator(".stepper output").allInnerTexts()).toEqual(["3", "3", "3"]);
+  });
+
   test("a node's page counts and lists its files, and keeps no latency of a dead node", async () => {
     await open("nodes/dn-3");
     await see("1 file, 3 B");

@@ -70,6 +70,19 @@ describe.if(LONG && BROWSER !== undefined)("the trash", () => {
     expect(await trashOf("/docs")).toEqual(["/docs/back-up", "/docs/gone.txt"]);
   });
 
+  test("the row of a deleted file leads to that file, although a later one of its name was renamed", async () => {
+    const { client } = served.s3;
+    const path = "/docs/covered/report.txt";
+    await client.put(path, Buffer.from("deleted")).then(() => client.remove(path));
+    await client.put(path, Buffer.from("later")).then(() => client.move(path, "/docs/covered/final.txt"));
+    await open("trash/docs/covered");
+    await page.getByRole("link", { name: path }).click();
+    await shows("This file is deleted. A later file of its name was moved or renamed.");
+    await press("Restore");
+    await shows("report.txt is restored.");
+    expect(String(Buffer.from((await client.read(path)).bytes))).toBe("deleted");
+  });
+
   test("a folder is moved up although its content takes names that the move frees", async () => {
     const inside = ["", "a/", "a/a/", "a/a/a/", "a/f", "a/g/h", "f", "g"];
     await create(inside.map((name) => `/docs/x/a/a/${name}`));

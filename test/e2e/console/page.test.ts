@@ -207,9 +207,9 @@ describe.if(BROWSER !== undefined)("the page", () => {
       await cluster.node(2).stop("SIGKILL");
       await page.getByRole("heading", { name: /^All files can be read and written, but dn-3 \(.+\) does not answer/ }).waitFor();
       expect(await page.title()).toMatch(/^All files can be read and written, but dn-3 \(.+\) does not answer/);
-      await page.getByText("one more would stop").waitFor();
+      await page.locator(".facts dd", { hasText: /^No further failure/ }).waitFor();
       await cluster.node(1).stop("SIGKILL");
-      await page.getByText("too few nodes are available").waitFor();
+      await page.getByRole("heading", { name: /cannot be read or written: dn-2 .* and dn-3 .* do not answer/ }).waitFor();
       for (const index of [1, 2]) await cluster.node(index).start();
       await page.getByRole("heading", { name: "All files can be read and written." }).waitFor();
 
