@@ -10,6 +10,7 @@ import { MIB } from "../../src/core/limits.ts";
 import { isShardName } from "../../src/core/wire/stripe.ts";
 import { freePort } from "../../src/tools/free-port.ts";
 import { runCommand } from "../../src/tools/run-command.ts";
+import { partitionVariables } from "./few-partitions.ts";
 import { freePorts } from "./free-ports.ts";
 import { builtBinary, until } from "./harness.ts";
 import { ROOT_KEY } from "./qdfs-server.ts";
@@ -56,7 +57,9 @@ export class TestStore {
     const addresses = ["--address", `127.0.0.1:${s3}`, "--port", `${servers}`];
     const root = { MINIO_ROOT_USER: ROOT_KEY.accessKey, MINIO_ROOT_PASSWORD: ROOT_KEY.secretKey };
     const command = [binary, "server", ...this.directories, ...addresses, "--gateways", "1", "--bucket", "data", "--json"];
-    return spawnServer([...command, ...flags], { env: { HOME: this.#home, MINIO_BROWSER: "off", ...root } });
+    return spawnServer([...command, ...flags], {
+      env: { HOME: this.#home, MINIO_BROWSER: "off", ...root, ...partitionVariables() },
+    });
   }
 
   /** Runs a command against the running server, which must succeed. */

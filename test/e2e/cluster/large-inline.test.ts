@@ -4,10 +4,13 @@ import { statSync } from "node:fs";
 import { join } from "node:path";
 import { LARGE_INLINE_BYTES_MAX, MIB } from "../../../src/core/limits.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { bytesOf, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
+
+useFewPartitions();
 
 const newDir = temporaryDirs();
 const ONE_NODE = { nodes: 1, quorum: "n=1,w=1,r=1" };

@@ -4,9 +4,12 @@ import { expect, test } from "bun:test";
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { ClusterStatus } from "../../../src/tools/local-cluster.ts";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { putText, startCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RegisterLoad } from "../register-load.ts";
+
+useFewPartitions();
 
 test.if(LONG)("a cluster whose disks were restored from a snapshot starts again, and says how old its data is", async () => {
   await using cluster = await startCluster();

@@ -14,8 +14,11 @@ import { tokenIn } from "../../../src/core/access/token.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { ServerProcess } from "../../../src/tools/server-process.ts";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { builtBinary, fails, putText, scratch, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+
+useFewPartitions();
 
 /** The SuperNodes of a cluster, and a client that watches them. */
 class Members implements AsyncDisposable {

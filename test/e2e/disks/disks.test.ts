@@ -6,8 +6,11 @@ import { Exit } from "../../../src/core/base/errors.ts";
 import type { ReadyLine } from "../../../src/host/supervisor/child-protocol.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import { ServerProcess } from "../../../src/tools/server-process.ts";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { builtBinary, fails, isRunning, putText, startCluster, textOf, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
+
+useFewPartitions();
 
 const DISK_BYTES = 400 * 2 ** 20;
 

@@ -7,6 +7,7 @@ import { S3 } from "@aws-sdk/client-s3";
 import { MIB } from "../../../src/core/limits.ts";
 import { StoreConversion } from "../../../src/host/supervisor/store-conversion.ts";
 import { run, runCommand } from "../../../src/tools/run-command.ts";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { builtBinary, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { RELEASE_0_9_0, releaseOf } from "../../support/old-release.ts";
@@ -16,6 +17,8 @@ import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { contentsOf, filesIn, filesWithSecret, SECRET, TestStore } from "../../support/test-store.ts";
 import { StoredObjects, untilSettled } from "../machine-objects.ts";
 import { ROOT_KEY as MACHINE_KEY, TestNetwork, WITH_MACHINES } from "../machines.ts";
+
+useFewPartitions();
 
 const temporary = temporaryDirs();
 

@@ -6,9 +6,12 @@ import { join } from "node:path";
 import { MIB } from "../../../src/core/limits.ts";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { run } from "../../../src/tools/run-command.ts";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { bytesOf, scratch } from "../../support/harness.ts";
 import { BUCKET, presign, untilSettled } from "../machine-objects.ts";
 import { TestNetwork, WITH_MACHINES } from "../machines.ts";
+
+useFewPartitions();
 
 const OBJECTS = 16;
 
