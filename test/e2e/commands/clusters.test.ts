@@ -32,7 +32,7 @@ test.if(LONG)("a cluster is used by its name, and a sync goes from one to anothe
   const { exit, stderr } = await home.run(["mv", "home:/d/a", "office:/a"], { env });
   expect([exit, stderr.includes("qdfs sync")]).toEqual([2, true]);
   for (const line of [
-    `sync --delete --supernode ${home.address} qdfs:/d office:/`,
+    `sync --delete --yes --supernode ${home.address} qdfs:/d office:/`,
     `diff --supernode ${home.address} qdfs:/d office:/d`,
     `rm --supernode ${home.address} -c office /d/a`,
     "rm -c home office:/d/a",
