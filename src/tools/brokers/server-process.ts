@@ -6,7 +6,7 @@ import { run } from "../run-command.ts";
 import type { BrokerKind, Certificate } from "./broker.ts";
 
 const READY_MS = 180_000;
-const POLL_MS = 50;
+const POLL_MS = 250;
 
 export function fromDebian(debianPackage: string, isInstalled: () => boolean): Pick<BrokerKind, "isInstalled" | "install"> {
   const install = `DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends ${debianPackage}`;

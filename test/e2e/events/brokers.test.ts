@@ -2,6 +2,7 @@
 import { beforeAll, expect, test } from "bun:test";
 import { copyFileSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
+import { AMQP } from "../../../src/tools/brokers/amqp.ts";
 import {
   type Broker,
   type BrokerKind,
@@ -10,6 +11,7 @@ import {
   rulesFor,
   targetVariables,
 } from "../../../src/tools/brokers/broker.ts";
+import { KAFKA } from "../../../src/tools/brokers/kafka.ts";
 import { BROKER_KINDS } from "../../../src/tools/brokers/kinds.ts";
 import { makeCertificate } from "../../../src/tools/brokers/server-process.ts";
 import { hasBroker } from "../../support/brokers.ts";
@@ -25,7 +27,7 @@ const ODD_KEYS = ["a b+c%41 ü€😀", "x'); DROP TABLE events; --", '*.>/#/+ "
 const KEYS = [...ODD_KEYS, ...Array.from({ length: 36 }, (_, index) => `plain/${index}`)];
 /** Every broker's password begins with this, however it is escaped. */
 const SECRET = "broker-secret";
-const POLL_MS = 50;
+const POLL_MS = 200;
 
 /** Changes objects, and compares what the broker gets with these changes. Each put has a size of its own. */
 class Changes {
@@ -93,10 +95,11 @@ beforeAll(async () => {
   for (const kind of available) await kind.install();
 });
 
-// After each crash, the next gateway waits for the lease of the last one.
+// After each crash, the next gateway waits for the lease of the last one. So the tests overlap, except where a start of the
+// broker takes much CPU time.
 for (const kind of BROKER_KINDS) {
   const title = `${kind.title} gets every event in each object's order, despite an outage and two crashes of qdfs`;
-  test.concurrent.if(available.includes(kind))(title, async () => {
+  ([KAFKA, AMQP].includes(kind) ? test : test.concurrent).if(available.includes(kind))(title, async () => {
     await using broker = await kind.start(newDir());
     const [root, changes] = [newDir(), new Changes(kind, broker)];
 
