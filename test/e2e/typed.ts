@@ -8,6 +8,7 @@ import { dirname, join, resolve } from "node:path";
 import type { S3Access } from "../../src/cli/serve/serving.ts";
 import type { ReadyLine } from "../../src/host/supervisor/child-protocol.ts";
 import { endWithThisProcess } from "../../src/tools/children.ts";
+import { partitionVariables } from "../support/few-partitions.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { builtBinary, readLines, scratch, until } from "../support/harness.ts";
 import { expectTranscript } from "../support/transcript.ts";
@@ -183,6 +184,7 @@ export class TypedDocument implements AsyncDisposable {
       HOME: path,
       XDG_CACHE_HOME: join(path, "cache"),
       ...(this.#founded === undefined && { QDFS_SUPERNODE: `127.0.0.1:${this.#port}` }), // otherwise its reader logs in
+      ...partitionVariables(),
       NO_COLOR: "1",
       npm_config_offline: "true",
       SSL_CERT_FILE: process.env.SSL_CERT_FILE ?? "", // for tools that install packages

@@ -27,7 +27,7 @@ export const WITH_FEW_PARTITIONS = { QDFS_TEST_PARTITIONS: String(PARTITIONS_OF_
 
 let variables: Readonly<Record<string, string>> = {};
 
-/** What `startCluster`, a `TestStore` and the machines of a `TestNetwork` add to the environment of their servers. */
+/** What `startCluster`, a `TestStore`, a `TypedDocument` and a `TestNetwork` add to the environment of their servers. */
 export function partitionVariables(): Readonly<Record<string, string>> {
   return variables;
 }

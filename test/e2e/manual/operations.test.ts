@@ -1,10 +1,13 @@
 /** Runs the commands of the pages on running a cluster, exactly as they are written there. */
 import { expect, test } from "bun:test";
 import { Collector } from "../../adapters/telemetry/collector.ts";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { S3Gateway } from "../../support/s3-gateway.ts";
 import { TypedDocument } from "../typed.ts";
+
+useFewPartitions();
 
 test.if(LONG)(
   "docs/operations/gateways.md makes a secure cluster of three machines, which goes on without the first",

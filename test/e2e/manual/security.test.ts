@@ -1,8 +1,11 @@
 /** Runs the commands of the pages on users, security, encryption and auditing, exactly as they are written there. */
 import { expect, test } from "bun:test";
 import { installClients } from "../../frontends/s3/clients/install.ts";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { LONG } from "../../support/long.ts";
 import { TypedDocument } from "../typed.ts";
+
+useFewPartitions();
 
 test.if(LONG)("docs/operations/security.md works for an administrator", async () => {
   await using guide = await TypedDocument.open("docs/operations/security.md");

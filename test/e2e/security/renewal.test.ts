@@ -11,10 +11,13 @@ import { certifiedNameOf } from "../../../src/core/access/keys.ts";
 import { Exit } from "../../../src/core/base/errors.ts";
 import type { Credentials } from "../../../src/core/ports.ts";
 import type { ServerProcess } from "../../../src/tools/server-process.ts";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { fails, PATIENCE_MS, putText, startCluster, textOf, until } from "../../support/harness.ts";
 import { credentialsIn, stolenFrom } from "../../support/intruder.ts";
 import { LONG } from "../../support/long.ts";
 import { codeFrom } from "../../support/refusal.ts";
+
+useFewPartitions();
 
 /** Without a pause, the load takes all processors for as long as the test lasts. */
 const PAUSE_MS = 20;

@@ -4,9 +4,12 @@ import { ERRORS, Exit, isErrorCode } from "../../../src/core/base/errors.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
 import type { ServerProcess } from "../../../src/tools/server-process.ts";
 import type { BenchResult } from "../../../src/verify/bench/result.ts";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { builtBinary, bytesOf, fails, putText, startCluster, textOf } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { OtherSuperNode } from "../other-supernode.ts";
+
+useFewPartitions();
 
 const as = (supernode: string) => ({ env: { QDFS_SUPERNODE: supernode } });
 
