@@ -21,30 +21,52 @@ import { badCopies, compareAll, whole } from "../../src/verify/chaos/final.ts";
 import { Judge } from "../../src/verify/chaos/judge.ts";
 import { RecodingSchedule, STRIPES_SPEED } from "../../src/verify/chaos/recoding.ts";
 import { Workload } from "../../src/verify/chaos/workload.ts";
+import { useFewPartitions, WITH_FEW_PARTITIONS } from "../support/few-partitions.ts";
 import { bytesOf, scratch, startCluster, until } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
-import { canLosePower, PowerDisks } from "./power-disks.ts";
+import { whenReachable } from "../support/patience.ts";
+import { canLosePower, dropClaim, PowerDisks } from "./power-disks.ts";
 
 const SUPERNODE = "super";
 const NODES = ["dn1", "dn2", "dn3"];
 const DIRECTORY = "/power";
 const LOAD = { clients: 8, inFlight: 1, durationMs: Number.POSITIVE_INFINITY, ratePerSec: null };
-const OPERATION_MS = 2_000;
-const RECOVERY_MS = 30_000;
+/** The load waits for slow servers, but soon gives up on dead ones. So outages leave some of its outcomes unknown. */
+const LOAD_RETRY_MS = 1_000;
+/** The checks wait this long for a cluster that gets little CPU time. */
+const RECOVERY_MS = 120_000;
+/** While servers start, each client of the load pauses this long between its operations. */
+const PAUSE_MS = 400;
 /** Puts that are acknowledged before each outage. */
 const PUTS_BETWEEN = 20;
 
 const runtime = realRuntime("quiet");
 
+useFewPartitions();
+
 /** A cluster in which each server has its own disk that can lose power. */
 async function startOn(disks: PowerDisks, nodes: readonly string[], options = {}): Promise<LocalCluster> {
-  const dataOn = (disk: string) => join(disks.add(disk), "data");
-  const dataDirs = Object.fromEntries(nodes.map((disk, index) => [index, dataOn(disk)]));
-  return await startCluster({ nodes: nodes.length, dataDirs, superDataDir: dataOn(SUPERNODE), ...options });
+  const [superDataDir, ...dataDirs] = [SUPERNODE, ...nodes].map((disk) => join(disks.add(disk), "data"));
+  return await startCluster({ nodes: nodes.length, dataDirs, superDataDir, ...options });
 }
 
 function serverOn(cluster: LocalCluster, disk: string): ServerProcess {
   return disk === SUPERNODE ? cluster.supernode : cluster.node(Number(disk.slice(2)) - 1);
+}
+
+/** Unless they `keepClaims`, the servers can start again at once. */
+async function cutPower(
+  disks: PowerDisks,
+  cluster: LocalCluster,
+  struck: readonly string[],
+  seed: number | null,
+  keepClaims = false,
+): Promise<void> {
+  await Promise.all(struck.map((disk) => serverOn(cluster, disk).stop("SIGKILL")));
+  for (const disk of struck) {
+    const path = disks.losePower(disk, seed);
+    if (!keepClaims) dropClaim(join(path, "data"));
+  }
 }
 
 /** Which servers lose power, one outage after another. */
@@ -56,9 +78,13 @@ function outages(seed: number, nodes = NODES): readonly (readonly string[])[] {
   return [...first, ...Array.from({ length: 40 }, () => all.filter(() => random.unit() < 0.5))];
 }
 
-async function withClient<Result>(servers: readonly ServerProcess[], work: (client: Client) => Promise<Result>): Promise<Result> {
+function clientOf(servers: readonly ServerProcess[], limits: { timeoutMs?: number; retryTimeoutMs: number }): Promise<Client> {
   const addresses = servers.map(({ ready }) => ready.grpc);
-  const client = await connect({ addresses, cacheDir: null, timeoutMs: OPERATION_MS, runtime });
+  return whenReachable(() => connect({ addresses, cacheDir: null, runtime, ...limits }));
+}
+
+async function withClient<Result>(servers: readonly ServerProcess[], work: (client: Client) => Promise<Result>): Promise<Result> {
+  const client = await clientOf(servers, { timeoutMs: RECOVERY_MS, retryTimeoutMs: RECOVERY_MS });
   try {
     return await work(client);
   } finally {
@@ -68,6 +94,8 @@ async function withClient<Result>(servers: readonly ServerProcess[], work: (clie
 
 interface Extras {
   readonly outages?: number;
+  /** After this many outages, the first ones, the servers wait for their claims, and so count as down. Default: 1. */
+  readonly longOutages?: number;
   readonly nodes?: string[];
   readonly medium?: ReturnType<typeof codedContents>;
   readonly beforeOutage?: (index: number) => Promise<void>;
@@ -75,20 +103,29 @@ interface Extras {
 
 /** Puts and gets go on during the outages. @returns what was wrong afterwards */
 async function loseUnderLoad(disks: PowerDisks, cluster: LocalCluster, client: Client, extras: Extras = {}) {
-  const { medium, beforeOutage } = extras;
-  const workload = new Workload({ clients: [client], runtime, directory: DIRECTORY, medium, keep: () => {}, failed: () => {} });
+  const { medium, beforeOutage, longOutages = 1 } = extras;
+  await using cleanup = new AsyncDisposableStack();
+  const hasty = cleanup.adopt(await clientOf(cluster.nodes, { retryTimeoutMs: LOAD_RETRY_MS }), (one) => one.close());
+  // The judge reads through the first client.
+  const clients = [client, ...Array.from({ length: LOAD.clients }, () => hasty)];
+  const workload = new Workload({ clients, runtime, directory: DIRECTORY, medium, keep: () => {}, failed: () => {} });
   const judge = new Judge(client, workload, runtime);
   let stopped = false;
-  const load = drive(LOAD, { ...runtime, stopped: () => stopped }, (number) => workload.operation(number));
+  let areStarting = false;
+  const load = drive(LOAD, { ...runtime, stopped: () => stopped }, async (number) => {
+    if (areStarting) await Bun.sleep(PAUSE_MS);
+    return await workload.operation(number);
+  });
   try {
     for (const [index, struck] of outages(1, extras.nodes).slice(0, extras.outages).entries()) {
       const puts = () => workload.counts.result().put?.ok ?? 0;
       const enough = puts() + PUTS_BETWEEN;
       await until(() => puts() >= enough, "puts go on");
       await beforeOutage?.(index);
-      await Promise.all(struck.map((disk) => serverOn(cluster, disk).stop("SIGKILL")));
-      for (const disk of struck) disks.losePower(disk, index % 2 === 0 ? null : index);
+      await cutPower(disks, cluster, struck, index % 2 === 0 ? null : index, index < longOutages);
+      areStarting = true;
       await Promise.all(struck.map((disk) => serverOn(cluster, disk).start()));
+      areStarting = false;
     }
   } finally {
     stopped = true;
@@ -103,16 +140,17 @@ async function loseUnderLoad(disks: PowerDisks, cluster: LocalCluster, client: C
   );
   for (const difference of [...workload.bugs, ...(await compareAll(client, runtime, DIRECTORY, judge.fates))])
     judge.blame(difference);
-  const { verdict, violations, operationsChecked } = judge.result();
+  const { verdict, violations, operationsChecked, operationsOpen } = judge.result();
   const { put, get } = workload.counts.result();
-  process.stderr.write(`power loss: ${put?.ok} puts, ${get?.ok} gets, ${operationsChecked} operations judged: ${verdict}\n`);
+  const judged = `${operationsChecked} operations judged, ${operationsOpen} of them unknown`;
+  process.stderr.write(`power loss: ${put?.ok} puts, ${get?.ok} gets, ${judged}: ${verdict}\n`);
   return verdict === "unknown" ? ["the history could not be judged"] : violations;
 }
 
 test.skipIf(!canLosePower)("power loss of servers under load loses no acknowledged put", async () => {
   await using disks = new PowerDisks();
   await using cluster = await startOn(disks, NODES);
-  expect(await withClient(cluster.nodes, (client) => loseUnderLoad(disks, cluster, client))).toEqual([]);
+  expect(await withClient(cluster.nodes, (client) => loseUnderLoad(disks, cluster, client, { longOutages: 3 }))).toEqual([]);
 });
 
 /** The number of chunk files in a data directory, whether they are flushed or not. */
@@ -132,10 +170,6 @@ async function lostInRebuild(disks: PowerDisks): Promise<readonly string[]> {
   await using cleanup = new AsyncDisposableStack();
   const client = await connect({ addresses: [cluster.address], cacheDir: null, runtime });
   cleanup.defer(() => client.close());
-  const cutPower = async (struck: readonly string[], seed: number | null): Promise<void> => {
-    await Promise.all(struck.map((disk) => serverOn(cluster, disk).stop("SIGKILL")));
-    for (const disk of struck) disks.losePower(disk, seed);
-  };
   const replace = async (node: number, ...flags: readonly string[]): Promise<void> => {
     await cluster.waitFor(({ nodes }) => nodes.every(({ id, state }) => state === (id === `dn-${node}` ? "down" : "up")));
     await cluster.addNode(...flags).start();
@@ -144,19 +178,19 @@ async function lostInRebuild(disks: PowerDisks): Promise<readonly string[]> {
   const interrupt = async (struck: readonly string[], seed: number | null): Promise<void> => {
     const before = chunksIn(dataDirs[2]);
     await until(() => chunksIn(dataDirs[2]) >= before + 3, "the rebuild goes on");
-    await cutPower(struck, seed);
+    await cutPower(disks, cluster, struck, seed);
     expect(chunksIn(dataDirs[2])).toBeLessThan(chunksIn(dataDirs[1]));
     await Promise.all(struck.map((disk) => serverOn(cluster, disk).start()));
   };
   const rebuilt = () => cluster.waitFor(({ rebalance, nodes }) => rebalance === null && nodes.length === 2);
 
   for (const { path, bytes } of files) await client.put(path, bytes);
-  await cutPower(["dn1"], null);
+  await cutPower(disks, cluster, ["dn1"], null);
   await replace(1, "--rebalance-rate", "8MiB"); // slow enough for the outages to fall into the rebuild
   await interrupt(["dn3"], 1);
   await interrupt([SUPERNODE, "dn2", "dn3"], null);
   await rebuilt();
-  await cutPower(["dn2", "dn3"], null);
+  await cutPower(disks, cluster, ["dn2", "dn3"], null);
   await cluster.node(2).start();
   await replace(2);
   await rebuilt();
@@ -195,8 +229,9 @@ test.skipIf(!canLosePower || !LONG).each(["plain", "encrypted"])(
     using keys = scratch();
     writeFileSync(join(keys.path, "key"), randomBytes(32), { mode: 0o600 });
     const encrypted = kind === "encrypted" ? { QDFS_ENCRYPT: "1", QDFS_KEY_FILE: join(keys.path, "key") } : {};
+    const env = { QDFS_STRIPES_SPEED: `${STRIPES_SPEED}`, ...WITH_FEW_PARTITIONS, ...encrypted };
     await using disks = new PowerDisks();
-    await using cluster = await startOn(disks, NODES, { env: { QDFS_STRIPES_SPEED: `${STRIPES_SPEED}`, ...encrypted } });
+    await using cluster = await startOn(disks, NODES, { env });
     await withClient(cluster.nodes, async (client) => {
       expect((await client.status()).nodes.map(({ node }) => node.encrypted ?? false)).toEqual(NODES.map(() => kind !== "plain"));
       const background = { ...CODE, directShards: false };
@@ -212,9 +247,9 @@ test.skipIf(!canLosePower || !LONG).each(["plain", "encrypted"])(
       expect(await loseUnderLoad(disks, cluster, client, { outages: 6, medium: codedContents(CODE, 0.2), beforeOutage })).toEqual(
         [],
       );
-      expect(await recoding.settle(4 * RECOVERY_MS)).toBeUndefined();
+      expect(await recoding.settle(RECOVERY_MS)).toBeUndefined();
       expect(recoding.result().shardBytes).toBeGreaterThan(0);
-      expect(await badCopies(client, runtime, 4 * RECOVERY_MS)).toEqual([]);
+      expect(await badCopies(client, runtime, RECOVERY_MS)).toEqual([]);
     });
   },
 );
@@ -237,7 +272,7 @@ async function loseUnderDirectPuts(disks: PowerDisks, k: number, m: number): Pro
     if (wrong.length > 0) return wrong;
     // Copies stay for an hour, so only writers can have stored a chunk without them.
     await until(async () => ((await client.status()).storage?.codedBytes ?? 0) > 0, "chunks were written as shards");
-    return await badCopies(client, runtime, 4 * RECOVERY_MS);
+    return await badCopies(client, runtime, RECOVERY_MS);
   });
 }
 
@@ -303,8 +338,7 @@ test.skipIf(!canLosePower || !LONG)("a server whose flush fails ends before it a
     const read = () => withClient([node], async (client) => Buffer.from((await client.read(`/${path}`)).bytes));
     const shown = await read();
     expect(shown.equals(before) || shown.equals(after)).toBe(true);
-    await node.stop("SIGKILL");
-    disks.losePower("dn1", null);
+    await cutPower(disks, cluster, ["dn1"], null);
     await node.start();
     expect(shown.equals(await read())).toBe(true);
   }
@@ -314,7 +348,7 @@ test.skipIf(!canLosePower || !LONG)("a server whose flush fails ends before it a
   joining.catch(() => undefined); // awaited below
   expect(await ended(cluster.supernode)).toContain("disk error");
   disks.flushes(/super.*map\.db-wal$/, "works");
-  disks.losePower(SUPERNODE, null);
+  await cutPower(disks, cluster, [SUPERNODE], null);
   await cluster.supernode.start();
   await joining;
 });

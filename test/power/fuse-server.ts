@@ -9,7 +9,7 @@ import { systemCode } from "../../src/core/base/errors.ts";
 import { Op, Valid } from "../../src/frontends/mount/fuse/requests.ts";
 import { Directory, type Entry, PAGE_BYTES, StoredFile } from "./disk-tree.ts";
 
-const { EDQUOT, ENOENT, EEXIST, EIO, EINVAL, ENOTEMPTY, ENOSYS } = constants.errno;
+const { EDQUOT, ENOENT, EEXIST, EIO, EINVAL, ENOTEMPTY, ENOSYS, EOPNOTSUPP } = constants.errno;
 
 /** Where the body of a request begins, after its header. */
 const BODY = 40;
@@ -23,6 +23,9 @@ const OPEN_DIRECT_IO = 1;
 const TYPE_DIRECTORY = 0o040000;
 const TYPE_FILE = 0o100000;
 const DISK_PAGES = 2 ** 24;
+const ROOT = 1;
+/** Every change within a disk passes through the kernel, so it may keep names and attributes for as long as it likes. */
+const CACHE_SEC = 3_600;
 
 /** What a file system does besides holding files. */
 export interface Hooks {
@@ -63,7 +66,7 @@ export class FuseServer {
   constructor(device: number, root: Directory, hooks: Hooks) {
     this.#device = device;
     this.#hooks = hooks;
-    this.#known.set(1, { entry: root, lookups: 1 });
+    this.#known.set(ROOT, { entry: root, lookups: 1 });
   }
 
   /** Serves until the file system is unmounted. */
@@ -147,6 +150,11 @@ export class FuseServer {
       this.#hooks.moment();
       this.#file().write(bytes, this.#number(BODY + 8));
       this.#put32(bytes.length, 0);
+    },
+    [Op.FALLOCATE]: () => {
+      if (this.#request.readUInt32LE(BODY + 24) !== 0) throw new Refusal(EOPNOTSUPP);
+      if (this.#hooks.isOverQuota(this.#file())) throw new Refusal(EDQUOT);
+      this.#file().resize(Math.max(this.#file().sizeBytes, this.#number(BODY + 8) + this.#number(BODY + 16)));
     },
     [Op.STATFS]: () => this.#putSpace(),
     [Op.FSYNC]: () => this.#flush(),
@@ -275,18 +283,22 @@ export class FuseServer {
     this.#put32(flags, 0);
   }
 
-  /** The kernel must not cache the entry, because a power loss may change it. */
+  /** The kernel must not cache the names in the root, because a power loss replaces a disk with new entries. */
   #putEntry(entry: Entry): void {
     const known = this.#known.get(entry.number);
     if (known === undefined) this.#known.set(entry.number, { entry, lookups: 1 });
     else known.lookups += 1;
-    this.#put64(entry.number, 0, 0, 0, 0);
+    this.#put64(entry.number, 0, this.#number(16) === ROOT ? 0 : CACHE_SEC, this.#attributesSec(entry), 0);
     this.#putAttributesOf(entry);
   }
 
   #putAttributes(entry: Entry): void {
-    this.#put64(0, 0);
+    this.#put64(this.#attributesSec(entry), 0);
     this.#putAttributesOf(entry);
+  }
+
+  #attributesSec(entry: Entry): number {
+    return this.#hooks.isLive(entry) ? 0 : CACHE_SEC;
   }
 
   #putAttributesOf(entry: Entry): void {

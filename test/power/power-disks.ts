@@ -1,8 +1,9 @@
 /** Disks that can lose power. README.md says how they work. */
 
-import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
+import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { CLAIM_FILE } from "../../src/adapters/storage/claims/claim-file.ts";
 import { messageOf } from "../../src/core/base/errors.ts";
 import { MUST_NOT_SKIP } from "../support/long.ts";
 import type { FlushBehaviour, Order } from "./orders.ts";
@@ -39,10 +40,11 @@ export class PowerDisks implements AsyncDisposable {
 
   /**
    * Takes away what was not flushed. With a seed, a random part of it survives. Kill the processes that use the disk first: they
-   * lose power, too.
+   * lose power, too. @returns the path of the disk
    */
-  losePower(disk: string, seed: number | null): void {
+  losePower(disk: string, seed: number | null): string {
     this.#order({ do: "lose-power", disk, seed });
+    return join(this.#mount, disk);
   }
 
   /** Changes what a flush does to files and directories whose path matches. A path begins with the name of the disk. */
@@ -95,6 +97,14 @@ export class PowerDisks implements AsyncDisposable {
     writeFileSync(control, JSON.stringify(order));
     return readFileSync(control, "utf8");
   }
+}
+
+/**
+ * Lets the next server start at once, as it would on a local disk. On a FUSE volume, it would first wait ten seconds for an
+ * answer from the server that has lost power.
+ */
+export function dropClaim(dataDir: string): void {
+  rmSync(join(dataDir, CLAIM_FILE), { force: true });
 }
 
 /**

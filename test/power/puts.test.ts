@@ -16,7 +16,7 @@ import { CHUNK_BYTES_DEFAULT, KIB, LARGE_INLINE_BYTES_MAX } from "../../src/core
 import type { LocalChunkFiles } from "../../src/core/ports.ts";
 import { acceptOf, writes } from "../adapters/conformance/node-writes.ts";
 import { bytesOf, scratch, startCluster, until } from "../support/harness.ts";
-import { canLosePower, PowerDisks } from "./power-disks.ts";
+import { canLosePower, dropClaim, PowerDisks } from "./power-disks.ts";
 
 const rowOf = (digit: string) => ({
   chunk: `${digit.repeat(16)}-0`,
@@ -109,6 +109,7 @@ describe.skipIf(!canLosePower)("after a power loss", () => {
     const cutPower = async (): Promise<void> => {
       await cluster.node(0).stop("SIGKILL");
       disks.losePower("dn1", null);
+      dropClaim(dataDir);
       await cluster.node(0).start();
     };
     const has = async (path: string, bytes: Buffer): Promise<boolean> => bytes.equals((await client.read(path)).bytes);
@@ -142,8 +143,15 @@ describe.skipIf(!canLosePower)("after a power loss", () => {
     const [outcome, parts] = await Promise.all([put, Promise.all([part])]);
     await cutPower();
     // Any other commit may have flushed the row of the put's first chunk.
-    expect(["acknowledged", "CHUNKS_MISSING"]).toContain(String(outcome));
-    expect(await has("/0", outcome === "acknowledged" ? large : files[0])).toBe(true);
+    const possible: Readonly<Record<string, readonly Buffer[]>> = {
+      acknowledged: [large],
+      CHUNKS_MISSING: [files[0]],
+      // A DataNode that gets no CPU time leaves an attempt unanswered.
+      OUTCOME_UNKNOWN: [large, files[0]],
+    };
+    expect(Object.keys(possible)).toContain(String(outcome));
+    const { bytes } = await client.read("/0");
+    expect(possible[String(outcome)].some((one) => one.equals(bytes))).toBe(true);
     await client.uploads.complete(upload, parts, {}, {});
     expect(await has("/parts", large)).toBe(true);
   });

@@ -1,9 +1,8 @@
 /** The stores of the servers lose power at many moments. They keep what was acknowledged, and nothing is half written. */
 import { expect, mock, spyOn, test } from "bun:test";
-import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { seededRandom } from "../../src/adapters/runtime/seeded-random.ts";
-import { CLAIM_FILE } from "../../src/adapters/storage/claims/claim-file.ts";
 import { type DataDir, openDataDir } from "../../src/adapters/storage/data-dir.ts";
 import { DiskChunkFiles } from "../../src/adapters/storage/datanode/chunk-files.ts";
 import { SqliteNodeStore } from "../../src/adapters/storage/datanode/node-store.ts";
@@ -20,7 +19,7 @@ import { MAP } from "../adapters/conformance/sample-map.ts";
 import { fileOf, queryOf } from "../adapters/conformance/super-store.ts";
 import { LONG } from "../support/long.ts";
 import { temporaryDirs } from "../support/temporary-dirs.ts";
-import { canLosePower, PowerDisks } from "./power-disks.ts";
+import { canLosePower, dropClaim, PowerDisks } from "./power-disks.ts";
 
 const SEEDS = LONG ? [1, 2, 3, 4] : [1];
 /** Every moment keeps and reads all that is stored. So time and memory grow with the square of this number. */
@@ -189,11 +188,6 @@ function newKeyFile(): KeyFiles {
 
 async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   yield bytes;
-}
-
-function dropClaim(data: string): void {
-  // Each of the many starts would wait some seconds for the former owner. cluster.test.ts does wait.
-  rmSync(`${data}/${CLAIM_FILE}`, { force: true });
 }
 
 /** A SuperNode's disk: one map after another. */
