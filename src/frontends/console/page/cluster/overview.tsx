@@ -12,14 +12,14 @@ import { Command, Copies, Disk, Gauge, Mark, NEARLY_FULL, Sentence, State } from
 import { routeOf } from "../common/routes.ts";
 import { useAnswer } from "../common/server.ts";
 import { type Group, groupsOf, NodeNames } from "./node-name.tsx";
-import { Plots } from "./plots.tsx";
 
 /** If there are more nodes, only those with a problem are shown. The table of nodes has them all. */
 const NODES_MAX = 12;
 
 export function Overview({ status }: { readonly status: Status }) {
   const { headline, findings, partitions } = status;
-  // The cards are not in the first script, so that the state of the cluster appears quickly.
+  // The cards and the plots are not in the first script, so that the state of the cluster, or a folder, appears quickly.
+  const Plots = useAnswer("plots", () => import("./plots.tsx")).answer?.Plots;
   const StoreCards = useAnswer("cards", () => import("./store-cards.tsx")).answer?.StoreCards;
   const isLarge = status.nodes.length > NODES_MAX;
   const groups = groupsOf(status.nodes).filter(([{ severity }]) => !isLarge || severity !== "note");
@@ -43,7 +43,7 @@ export function Overview({ status }: { readonly status: Status }) {
       {wrong.length > 0 && <Findings findings={wrong} label="What to do" />}
       {StoreCards && partitions.all > 0 && status.stored !== null && <StoreCards status={status} key={headline.sentence} />}
       {status.mirrors?.length ? <Mirrors mirrors={status.mirrors} /> : null}
-      {partitions.all > 0 && <Plots />}
+      {Plots && partitions.all > 0 && <Plots />}
       <section hidden={status.nodes.length === 0 || isSingleNode(status)}>
         <h2>Nodes</h2>
         {isLarge && (

@@ -2,13 +2,11 @@
 
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { markerOf } from "../../../../core/base/register-name.ts";
 import { Dialog } from "../common/dialog.tsx";
+import { Loaded } from "../common/loaded.tsx";
+import { useAnswer } from "../common/server.ts";
 import { useSession } from "../common/session.ts";
-import { Everybody } from "./everybody.tsx";
-import { Grants } from "./grants.tsx";
-import { usePublicRegions } from "./public.tsx";
-import { ReachTable } from "./reach-table.tsx";
+import type { AccessColumnsProps } from "./access-columns.tsx";
 
 interface AccessButtonProps {
   readonly title: string;
@@ -37,49 +35,29 @@ export function AccessButton({ title, kind, children }: AccessButtonProps) {
   );
 }
 
-interface FolderAccessProps {
-  readonly directory: string;
-  readonly mayPublish: boolean;
+interface FolderAccessProps extends AccessColumnsProps {
   readonly kind?: "bare";
   readonly isDisabled?: boolean;
-  readonly onChange?: () => void;
 }
 
-export function FolderAccess({ directory, mayPublish, kind, isDisabled, onChange }: FolderAccessProps) {
+export function FolderAccess({ kind, isDisabled, ...columns }: FolderAccessProps) {
   const { isManager } = useSession();
-  const regions = usePublicRegions();
-  const [revision, setRevision] = useState(0);
-  const marker = markerOf(directory);
-  if (!isManager && !mayPublish) return null;
+  if (!isManager && !columns.mayPublish) return null;
   if (isDisabled)
     return (
       <button type="button" disabled title="Select one folder, or nothing for the open folder.">
         Access
       </button>
     );
-  const changed = (): void => {
-    setRevision((before) => before + 1);
-    regions?.again();
-    onChange?.();
-  };
   return (
-    <AccessButton title={`Access to ${directory.slice(1)}`} kind={kind}>
-      <div class="access-columns">
-        <div>
-          {mayPublish && <Everybody marker={marker} onChange={changed} />}
-          {isManager && <h3>Users, groups and keys</h3>}
-          {isManager && <Grants of={marker} onChange={changed} />}
-          {isManager && directory.lastIndexOf("/") > 0 && (
-            <p>With access to only this folder, rclone and other S3 clients need a slash at the end of its path.</p>
-          )}
-        </div>
-        {isManager && (
-          <div>
-            <h3>Who can reach this</h3>
-            <ReachTable marker={marker} revision={revision} />
-          </div>
-        )}
-      </div>
+    <AccessButton title={`Access to ${columns.directory.slice(1)}`} kind={kind}>
+      <LoadedColumns {...columns} />
     </AccessButton>
   );
+}
+
+/** Their script is loaded when the dialog opens, so that a folder shows sooner. */
+function LoadedColumns(props: AccessColumnsProps) {
+  const script = useAnswer("access", () => import("./access-columns.tsx"));
+  return <Loaded from={script}>{({ AccessColumns }) => <AccessColumns {...props} />}</Loaded>;
 }
