@@ -64,7 +64,7 @@ export const LDAP_BUGS: readonly UnitTestBug[] = [
     [
       "a gateway without the directory accepts its keys",
       "this.ldap === undefined && identity",
-      "false && identity",
+      "Boolean(0) && identity",
       "a gateway without",
     ],
   ]),

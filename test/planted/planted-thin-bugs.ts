@@ -67,7 +67,7 @@ export const THIN_BUGS: readonly UnitTestBug[] = [
     ["P77: a shard is not verified", "=== sumOf(piece, checksum) ? k : undefined", "? k : k"],
   ]),
   ...disabledGuards("src/datanode/coordinator/content-source.ts", TEST, [
-    ["P77: lost shards hold up a rebuild for ever", "found.lost && found.wasThin &&", "false &&", "accepted loss"],
+    ["P77: lost shards hold up a rebuild for ever", "found.lost && found.wasThin &&", "Boolean(0) &&", "accepted loss"],
     ["P77: the shards of a silent replica count as lost", "found.lost && found.wasThin &&", "found.wasThin &&", "count as lost"],
   ]),
 ];
