@@ -26,6 +26,8 @@ const SUPERNODES = [SUPERNODE, "qdfs-supernode-1", "qdfs-supernode-2"];
 const DATANODES = ["qdfs-datanode-0", "qdfs-datanode-1", "qdfs-datanode-2"];
 /** Every pod gets an address of its own. */
 const PODS_MAX = 120;
+/** Here no DNS server caches anything. */
+const SOON_READY = "datanode.readyAfterSeconds=10";
 
 const guide = (name: string) => block("docs/operations/kubernetes.md", name);
 
@@ -400,8 +402,7 @@ describe.if(LONG)("the Helm chart", () => {
       const next = directory();
       await plane.run(`helm package deploy/helm --version 9.0.0 --app-version 9.0.0 -d ${next}`);
       let isUpgraded = false;
-      // Here no DNS server caches anything.
-      const upgrade = `helm upgrade qdfs ${next}/*.tgz -n storage --reuse-values --wait --timeout 10m --set datanode.readyAfterSeconds=10`;
+      const upgrade = `helm upgrade qdfs ${next}/*.tgz -n storage --reuse-values --wait --timeout 10m --set ${SOON_READY}`;
       const use = async () => {
         for (let round = 0; !isUpgraded; await Bun.sleep(1_000)) {
           const places = await placesOf("photos/meanwhile");
@@ -519,7 +520,7 @@ describe.if(LONG)("the Helm chart", () => {
       await plane.run(guide("uninstall"));
       await eventually(async () => expect(await pods()).toEqual([]));
       const values = "datanode.replicas=4,quorum.copies=4,s3.accessKey=from-values,s3.secretKey=a-secret-for-tests";
-      await plane.run(`${guide("install").trim()} --set ${values}`);
+      await plane.run(`${guide("install").trim()} --set ${values},${SOON_READY}`);
       await eventually(async () => expect((await secret("s3")).AWS_ACCESS_KEY_ID).toBe("from-values"));
       await eventually(async () => expect((await status()).quorum).toMatchObject({ n: 4, w: 3, r: 3 }));
       await untilOk(4);
@@ -625,8 +626,7 @@ describe.if(LONG)("the Helm chart", () => {
       await plane.run(`git archive --prefix=qdfs/ -o ${oldChart} ${commit}:deploy/helm`);
       await plane.run(`${guide("uninstall").trim()} --ignore-not-found\n${guide("purge")}`);
       await eventually(async () => expect(await pods()).toEqual([]));
-      // Here no DNS server caches anything.
-      await plane.run(`${guide("install").trim().replace("deploy/helm", oldChart)} --set datanode.readyAfterSeconds=10`);
+      await plane.run(`${guide("install").trim().replace("deploy/helm", oldChart)} --set ${SOON_READY}`);
       const versions = async () => (await status()).nodes.map(({ version }) => version.split(" ")[0]);
       expect(await versions()).toEqual(Array(3).fill("0.11.0"));
       const lasting = async () => (await Promise.all(["admin", "recovery", "gateway", "s3"].map(secret))).map(Object.values);

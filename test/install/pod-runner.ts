@@ -8,10 +8,19 @@ import { Container, type Network } from "./containers.ts";
 import { API, type ControlPlane } from "./control-plane.ts";
 
 const TICK_MS = 500;
+/** Helm keeps each revision in a large Secret, which no pod uses. */
+const WITHOUT_HELM = "labelSelector=owner!=helm";
 
 export interface Image {
   readonly rootfs: string;
   readonly config: { readonly Entrypoint: readonly string[]; readonly Env: readonly string[] };
+}
+
+interface Endpoint {
+  readonly service: string;
+  readonly address: string;
+  readonly hostname?: string;
+  readonly port: number;
 }
 
 class Deleted extends Error {}
@@ -63,14 +72,18 @@ export class PodRunner implements AsyncDisposable {
   }
 
   /** The addresses to which a Service sends, with the names of their pods. */
-  async endpointsOf(service: string): Promise<{ address: string; hostname?: string; port: number }[]> {
-    const path = `/apis/discovery.k8s.io/v1/namespaces/${this.#namespace}/endpointslices`;
-    const slices = await this.#plane.list(`${path}?labelSelector=kubernetes.io/service-name=${service}`);
-    return slices.flatMap(({ endpoints, ports }) =>
-      (endpoints ?? [])
+  async endpointsOf(service: string): Promise<Endpoint[]> {
+    return (await this.#endpoints()).filter((endpoint) => endpoint.service === service);
+  }
+
+  async #endpoints(): Promise<Endpoint[]> {
+    const slices = await this.#plane.list(`/apis/discovery.k8s.io/v1/namespaces/${this.#namespace}/endpointslices`);
+    return slices.flatMap(({ metadata, endpoints, ports }) => {
+      const service = metadata.labels["kubernetes.io/service-name"];
+      return (endpoints ?? [])
         .filter(({ conditions }) => conditions.ready)
-        .map(({ addresses, hostname }) => ({ address: addresses[0], hostname, port: ports[0].port })),
-    );
+        .map(({ addresses, hostname }) => ({ service, address: addresses[0], hostname, port: ports[0].port }));
+    });
   }
 
   #find(kind: string, name: string) {
@@ -81,7 +94,7 @@ export class PodRunner implements AsyncDisposable {
     for (; !this.#isOver; await Bun.sleep(TICK_MS)) {
       // Pods come first, so that what a pod finds is no older than the pod.
       const seen = { ...this.#seen };
-      for (const kind of Object.keys(seen)) seen[kind] = await this.#plane.list(`${this.#base}/${kind}`);
+      for (const kind of Object.keys(seen)) seen[kind] = await this.#plane.list(`${this.#base}/${kind}?${WITHOUT_HELM}`);
       this.#seen = seen;
       await this.#provideVolumes();
       await this.#publishNames();
@@ -105,9 +118,8 @@ export class PodRunner implements AsyncDisposable {
 
   async #publishNames(): Promise<void> {
     let names = "127.0.0.1 localhost\n";
-    for (const { metadata } of await this.#plane.list(`${this.#base}/services`))
-      for (const { address, hostname } of await this.endpointsOf(metadata.name))
-        if (hostname) names += `${address} ${hostname}.${metadata.name}.${this.#namespace}.svc.cluster.local\n`;
+    for (const { service, address, hostname } of await this.#endpoints())
+      if (hostname) names += `${address} ${hostname}.${service}.${this.#namespace}.svc.cluster.local\n`;
     if (names !== this.#names) writeFileSync(join(this.#directory, "hosts"), names);
     this.#names = names;
   }

@@ -8,6 +8,7 @@ import { BUCKET } from "../machine-objects.ts";
 
 const SHARED_KEYS = 12;
 const PAUSE_MS = 200;
+const LONG_PAUSE_MS = 2_000;
 const REQUEST_MS = 5_000;
 
 /** Every fifth value needs a chunk. */
@@ -22,6 +23,7 @@ export class Load implements AsyncDisposable {
   readonly #history: RecordedOperation[] = [];
   readonly #clients: Promise<void>[];
   #values = 0;
+  #isSlow = false;
   #isOver = false;
 
   /** Each gateway gets a client. It overwrites and reads shared keys, and writes keys of its own that nothing overwrites. */
@@ -30,7 +32,7 @@ export class Load implements AsyncDisposable {
       for (let turn = 0; !this.#isOver; turn += 1) {
         const key = turn % 4 === 0 ? `own-${client}-${turn}` : `shared-${Math.floor(Math.random() * SHARED_KEYS)}`;
         const isDone = await this.#request(gateway, client, turn % 2 === 0 ? "put" : "get", key);
-        await Bun.sleep(isDone ? PAUSE_MS : 5 * PAUSE_MS);
+        await Bun.sleep(this.#isSlow ? LONG_PAUSE_MS : (isDone ? 1 : 5) * PAUSE_MS);
       }
     });
   }
@@ -59,6 +61,13 @@ export class Load implements AsyncDisposable {
     const { length } = this.#history;
     const counts = ({ kind, outcome }: RecordedOperation) => kind === "put" && (how === "ended" || outcome === "ok");
     await until(() => this.#history.slice(length).filter(counts).length >= count, `${count} puts have ${how}`);
+  }
+
+  /** Waits while the clients go on at a slower pace. */
+  async slowly(durationMs: number): Promise<void> {
+    this.#isSlow = true;
+    await Bun.sleep(durationMs);
+    this.#isSlow = false;
   }
 
   /** Ends the load, and reads every key once more. So a lost write makes the history violate linearizability, too. */

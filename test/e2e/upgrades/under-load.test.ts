@@ -14,9 +14,10 @@ import { ROOT_KEY, type TestMachine, TestNetwork, WITH_MACHINES } from "../machi
 import { Load } from "./load.ts";
 import { Server, Store } from "./store.ts";
 
-const REPLACE_AFTER = ["--replace-after", "20s"];
+/** The values of --replace-after, which a restart must stay below. On a busy host, a whole machine needs most of a minute. */
+const REPLACE_AFTER_MS = { machines: 90_000, servers: 20_000 };
 /** A leader needs some seconds to find a DataNode down, and then waits for --replace-after. */
-const PAUSE_MS = 45_000;
+const BEYOND_MS = 25_000;
 const UPGRADE_NOW = "Upgrade all servers now";
 const REPLACES = "re-creating the copies";
 
@@ -38,10 +39,10 @@ test.if(WITH_MACHINES).each([
   for (const machine of machines) {
     await machine.stop();
     machine.binary = builtBinary();
-    runs.push(machine.start([...args, ...REPLACE_AFTER]));
+    runs.push(machine.start([...args, `--replace-after=${REPLACE_AFTER_MS.machines}ms`]));
     if (runs.length < count) await runs.at(-1).says(UPGRADE_NOW);
     await load.untilPuts(4 * count, "ended");
-    if (runs.length === pausesAfter) await Bun.sleep(PAUSE_MS);
+    if (runs.length === pausesAfter) await load.slowly(REPLACE_AFTER_MS.machines + BEYOND_MS);
   }
   await Promise.all(runs.map(({ ready }) => ready));
   expect(await untilSettled(machines[0], count)).toMatchObject({ storeLevel: STORE_LEVEL });
@@ -75,7 +76,8 @@ test.if(WITH_MACHINES)("a forgotten machine cannot give up the upgraded ones", a
 
 /** A cluster with one SuperNode, and a gateway of each version. */
 async function separateServers(stack: AsyncDisposableStack, dataNodes: number) {
-  const options = { kind: "separate servers", minor: 11, dataNodes, superFlags: [...REPLACE_AFTER, "--expect", `${dataNodes}`] };
+  const superFlags = [`--replace-after=${REPLACE_AFTER_MS.servers}ms`, `--expect=${dataNodes}`];
+  const options = { kind: "separate servers", minor: 11, dataNodes, superFlags };
   const store = stack.use(await Store.found(releaseOf(RELEASE_0_11_0.commit), options));
   await store.ok(["bucket", "create", BUCKET]);
   const port = await freePort();
@@ -105,7 +107,7 @@ test.if(LONG).each([
       if (index !== order.at(-1)) await run.says(UPGRADE_NOW);
       if (index === 0) await startGateway();
       await load.untilPuts(12, "ended");
-      if (index === pausesAfter) await Bun.sleep(PAUSE_MS);
+      if (index === pausesAfter) await load.slowly(REPLACE_AFTER_MS.servers + BEYOND_MS);
     }
     store.binary = builtBinary();
     await store.untilStatus(({ state, storeLevel, rebalance }) => state === "ok" && storeLevel === STORE_LEVEL && !rebalance);
