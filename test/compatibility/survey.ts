@@ -208,5 +208,6 @@ async function surveyGateway(surface: Surface, cluster: LocalCluster, tour: Tour
   // A scrape waits only one second for the first count of the buckets, which then continues in the background.
   await until(async () => (await scrape()).includes("qdfs_buckets_omitted"), "the gateway has counted its buckets");
   noteMetrics(surface, "s3", await scrape());
+  await tour.trace(endpoint);
   await tour.mirror(endpoint, env);
 }

@@ -6,6 +6,7 @@ import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../src/core/base/errors.ts";
 import { endWithThisProcess } from "../../src/tools/children.ts";
+import { freePort } from "../../src/tools/free-port.ts";
 import type { LocalCluster } from "../../src/tools/local-cluster.ts";
 import { canMount, MountPoint } from "../frontends/mount/harness.ts";
 import { bytesOf, readLines, scratch, until } from "../support/harness.ts";
@@ -48,7 +49,8 @@ export class Tour {
       sync ~/tree qdfs:/synced; diff /tree /empty; cp -r /tree /copy; bucket set tree --quota 1GiB; bucket ls`);
     await this.#all(`
       bucket create made; bucket set made --trash off; bucket rm made; purge / --dry-run; purge /gone; ls -l /tree
-      storage; storage set 2+1 --accept-risk --dry-run; storage set copies; weights size --dry-run; secret`);
+      storage; storage set 2+1 --accept-risk --dry-run; storage set copies; weights size --dry-run; secret
+      storage compress on; storage compress off`);
     for (const line of ["unknown", "get /tree ~/got", "stat /a --unknown", "stat /a/../b"])
       await this.run(line, { isWrong: true });
     await this.#first("watch /tree --after start", (row) => "path" in row);
@@ -75,6 +77,10 @@ export class Tour {
       user ls; user show anna; user can anna GetObject tree/small; user can anna PutObject tree/small; user secret anna
       bucket access tree; provision --bucket provided; bucket set provided --strict on; bucket set provided --leading-slashes drop
       user export ~/users; user disable anna; user rm anna; user import ~/users --dry-run`);
+    // No directory listens there, because the quick tests must run without an installed server.
+    const directory = `address = "127.0.0.1:${await freePort()}"\nuser-bases = ["dc=example"]\nuser-filter = "(uid=%s)"\n`;
+    writeFileSync(join(this.#cluster.dir, "ldap.toml"), directory);
+    await this.run("user ldap anna --ldap ~/ldap.toml");
   }
 
   async backups(): Promise<void> {
@@ -99,6 +105,16 @@ export class Tour {
     child.kill("SIGTERM");
     await child.exited;
     await this.run("mirror end mirrored");
+  }
+
+  /** Sends requests without a key to the gateway at `endpoint`, until the trace has shown one. */
+  async trace(endpoint: string): Promise<void> {
+    let hasEnded = false;
+    const request = async () => hasEnded || void (await (await fetch(`${endpoint}/tree/small`)).text());
+    await Promise.all([
+      this.#first("trace --status 403").finally(() => (hasEnded = true)),
+      until(request, "the trace has ended"),
+    ]);
   }
 
   async tools(): Promise<void> {
