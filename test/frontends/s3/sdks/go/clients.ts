@@ -1,5 +1,5 @@
 /** The clients for Go. The package `scenario` has their steps, and each client has a program that makes its calls. */
-import { cpSync, readFileSync } from "node:fs";
+import { cpSync, existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { buildOnce } from "../build-once.ts";
 import type { Client } from "../client.ts";
@@ -7,8 +7,9 @@ import { installConda, output } from "../installing.ts";
 
 async function findGo(cache: string): Promise<string> {
   if (Bun.which("go")) return "go";
-  await installConda(join(cache, "go/compiler"), "go-nocgo");
-  return join(cache, "go/compiler/bin/go");
+  const go = join(cache, "go/compiler/bin/go");
+  if (!existsSync(go)) await installConda(join(cache, "go/compiler"), "go-nocgo");
+  return go;
 }
 
 /** `id` is also the folder of the program. `modules` are written as `path@version`, and the first one is the SDK. */

@@ -1,5 +1,6 @@
-import { mkdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { buildOnce } from "../build-once.ts";
 import type { Client } from "../client.ts";
 import { output } from "../installing.ts";
 
@@ -12,11 +13,10 @@ function fromNpm(id: string, name: string, version: string, companions: Readonly
     version,
     async install({ cache, newest }) {
       const home = join(cache, id);
-      mkdirSync(home, { recursive: true });
       const packages = Object.entries({ [name]: version, ...companions }).map(
         ([each, pinned]) => `${each}@${newest ? "latest" : pinned}`,
       );
-      await output(["npm", "install", "--prefix", home, "--no-audit", "--no-fund", ...packages]);
+      await buildOnce(home, packages, () => output(["npm", "install", "--prefix", home, "--no-audit", "--no-fund", ...packages]));
       const modules = join(home, "node_modules");
       const runtime = name === "bun" ? join(modules, ".bin/bun") : "node";
       return {

@@ -1,5 +1,5 @@
-import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { buildOnce } from "../build-once.ts";
 import type { Client } from "../client.ts";
 import { installDebian, output } from "../installing.ts";
 
@@ -10,13 +10,14 @@ function fromPyPi(id: string, name: string, version: string): Client {
     name,
     version,
     async install({ cache, newest }) {
-      const home = join(cache, "python");
-      const [python, pip] = [join(home, "bin/python"), join(home, "bin/pip")];
-      if (!existsSync(pip)) {
-        await installDebian("python3-venv");
+      const home = join(cache, "python", id);
+      const python = join(home, "bin/python");
+      const requirement = newest ? name : `${name}==${version}`;
+      await buildOnce(home, [requirement, await output(["python3", "--version"])], async () => {
+        if (!Bun.spawnSync(["python3", "-c", "import ensurepip"]).success) await installDebian("python3-venv");
         await output(["python3", "-m", "venv", home]);
-      }
-      await output([pip, "install", "--no-compile", newest ? name : `${name}==${version}`]);
+        await output([python, "-m", "pip", "install", "--no-compile", requirement]);
+      });
       return {
         command: [python, join(import.meta.dir, `use-${id}.py`)],
         version: await output([python, "-c", `from importlib.metadata import version; print(version("${name}"))`]),
