@@ -3,8 +3,9 @@
 import { join } from "node:path";
 import type { Client } from "../../client/client.ts";
 import { tokenIn } from "../../core/access/token.ts";
+import { backoff, retry } from "../../core/base/concurrency/retry.ts";
 import { pause } from "../../core/base/concurrency/sleep.ts";
-import { Exit, isOperatingFailure, QdfsError } from "../../core/base/errors.ts";
+import { Exit, isOperatingFailure, messageOf, QdfsError } from "../../core/base/errors.ts";
 import { oneLine } from "../../core/base/text.ts";
 import { formatMany } from "../../core/base/units.ts";
 import { canEncrypt } from "../../core/cluster/levels/encryption.ts";
@@ -28,6 +29,8 @@ import { minioKey } from "./s3-access.ts";
 import type { StartedCluster } from "./started-cluster.ts";
 
 const WATCH_INTERVAL_MS = 5_000;
+/** These attempts outlast an election or the restart of a server. Each one reads MinIO's metadata again. */
+const ATTEMPTS = { count: 10, firstPauseMs: 1_000, pauseMsMax: 30_000 };
 
 export interface TakeoverFlags extends VolumeFlags, PrepareFlags, Pick<OverridingFlags, "corsOrigin" | "region" | "compress"> {
   readonly kmsKey: Uint8Array | undefined;
@@ -64,6 +67,14 @@ export class MinioTakeover {
 
   /** Copies the content while MinIO serves. Not even the root key is stored, because it may still change. */
   async prepare(cluster: StartedCluster, hooks?: CopyHooks): Promise<void> {
+    try {
+      await this.#resumeAfterOutages(cluster, () => this.#prepareOnce(cluster, hooks));
+    } catch (error) {
+      if (!cluster.signal.aborted || !isOperatingFailure(error)) throw error;
+    }
+  }
+
+  async #prepareOnce(cluster: StartedCluster, hooks: CopyHooks | undefined): Promise<void> {
     const { connect } = await import("../../client/connect.ts");
     const client = await connect({ addresses: [cluster.address], runtime: cluster.runtime, cacheDir: null });
     try {
@@ -72,11 +83,22 @@ export class MinioTakeover {
       const protection = { isSecure, isEncrypted: canEncrypt(client.map), replicas: client.map.policy.n };
       const parts = { ...this.#partsOf(cluster, client, report), protection, bytesPerSec: prepareRateOf(this.#flags) };
       this.#preparation = await this.volume.prepareInto(client.savingSpace(), parts, hooks);
-    } catch (error) {
-      if (!cluster.signal.aborted || !isOperatingFailure(error)) throw error;
     } finally {
       await client.close();
     }
+  }
+
+  /** Repeats `work` if the cluster was unavailable. Both the preparation and the copy continue where they have stopped. */
+  async #resumeAfterOutages({ runtime, signal }: StartedCluster, work: () => Promise<void>): Promise<void> {
+    const on = (error: unknown): boolean =>
+      !signal.aborted && error instanceof QdfsError && (error.exit === Exit.UNAVAILABLE || error.exit === Exit.UNKNOWN);
+    const wait = backoff(runtime, ATTEMPTS.firstPauseMs, ATTEMPTS.pauseMsMax, signal);
+    const between = async (tries: number, failure: unknown): Promise<void> => {
+      this.#output.notice(`the copy of MinIO's data was interrupted, and will continue: ${messageOf(failure)}`);
+      await wait(tries);
+      signal.throwIfAborted();
+    };
+    await retry({ limit: ATTEMPTS.count, on, between }, work);
   }
 
   /** Ends `--prepare`, after the servers have stopped. @throws QdfsError INTERRUPTED; and as `reportPreparation` */
@@ -103,14 +125,24 @@ export class MinioTakeover {
   }
 
   /** The cluster must have its root key, and must not serve S3 yet. */
-  async copy({ address, front, runtime, signal }: StartedCluster, hooks?: CopyHooks): Promise<void> {
+  async copy(cluster: StartedCluster, hooks?: CopyHooks): Promise<void> {
+    this.#output.notice("S3 answers 503 until MinIO's data has been checked and copied. MinIO's files stay as they are");
+    try {
+      await this.#resumeAfterOutages(cluster, () => this.#copyOnce(cluster, hooks));
+    } catch (error) {
+      if (!cluster.signal.aborted || !isOperatingFailure(error)) throw error;
+      this.#output.notice("the copy of MinIO's data is not finished. The next start continues it");
+    }
+  }
+
+  async #copyOnce(cluster: StartedCluster, hooks: CopyHooks | undefined): Promise<void> {
+    const { address, runtime } = cluster;
     const output = this.#output;
     const { connect } = await import("../../client/connect.ts");
-    output.notice("S3 answers 503 until MinIO's data has been checked and copied. MinIO's files stay as they are");
     const client = await connect({ addresses: [address], runtime });
     try {
       using report = new MoveReport(output);
-      const parts = this.#partsOf({ address, front, runtime, signal }, client, report);
+      const parts = this.#partsOf(cluster, client, report);
       const { withBucketRules } = await import("../../frontends/buckets/rule-guard.ts");
       const writer = withBucketRules(client, runtime, "recovery", ({ message }) => output.notice(`warning: ${message}`));
       const copied = await withPolicyAuthor(administratorOf(client, [address], runtime), (policyAuthor) =>
@@ -121,9 +153,6 @@ export class MinioTakeover {
       output.notice(`copied ${formatContents(copied.survey)}${leftOut}. Later changes do not reach MinIO's files`);
       if (parts.canEncrypt) output.notice("only the copy is encrypted. MinIO's files stay readable until --remove-minio");
       output.notice("to back up the new store with its users and settings, use `qdfs backup --to`, or add --backup-to");
-    } catch (error) {
-      if (!signal.aborted || !isOperatingFailure(error)) throw error;
-      output.notice("the copy of MinIO's data is not finished. The next start continues it");
     } finally {
       await client.close();
     }
