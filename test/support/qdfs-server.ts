@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { readOwnToken } from "../../src/host/supervisor/own-token.ts";
 import { clusterRootOf } from "../../src/host/supervisor/up-directory.ts";
 import { freePort } from "../../src/tools/free-port.ts";
+import { partitionVariables } from "./few-partitions.ts";
 import { builtBinary, isRunning, until } from "./harness.ts";
 import { spawnServer } from "./spawn-server.ts";
 
@@ -21,6 +22,7 @@ export async function launch(root: string, flags: readonly string[] = [], binary
     MINIO_ROOT_USER: ROOT_KEY.accessKey,
     MINIO_ROOT_PASSWORD: ROOT_KEY.secretKey,
     MINIO_BROWSER: "off",
+    ...partitionVariables(),
     ...variables,
   };
   const port = flags.includes("--port") ? [] : ["--port", "0"];

@@ -5,6 +5,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { readMoveRecord } from "../../../src/host/minio/migration-record.ts";
 import { freePort } from "../../../src/tools/free-port.ts";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { builtBinary, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { launch } from "../../support/qdfs-server.ts";
@@ -12,6 +13,8 @@ import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { DriveSetWriter } from "./drive-set.ts";
 import { send, statusOf } from "./requests.ts";
 import { hashesIn, policyOf, statement } from "./writer.ts";
+
+useFewPartitions();
 
 const newDir = temporaryDirs();
 

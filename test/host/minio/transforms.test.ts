@@ -8,12 +8,15 @@ import { freePort } from "../../../src/tools/free-port.ts";
 import { runCommand } from "../../../src/tools/run-command.ts";
 import { startMinio } from "../../frontends/s3/minio/server.ts";
 import { ServedS3 } from "../../frontends/s3/served.ts";
+import { useFewPartitions } from "../../support/few-partitions.ts";
 import { builtBinary } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { launch, ROOT_KEY } from "../../support/qdfs-server.ts";
 import { temporaryDirs } from "../../support/temporary-dirs.ts";
 import { Deployment } from "./deployment.ts";
 import { type Access, send } from "./requests.ts";
+
+useFewPartitions();
 
 const newDir = temporaryDirs();
 const SSE = "x-amz-server-side-encryption";

@@ -11,6 +11,7 @@ import type { Random } from "../../../../src/core/ports.ts";
 import type { Obstacle } from "../../../../src/host/minio/findings.ts";
 import { freePort } from "../../../../src/tools/free-port.ts";
 import { runCommand } from "../../../../src/tools/run-command.ts";
+import { useFewPartitions } from "../../../support/few-partitions.ts";
 import { builtBinary } from "../../../support/harness.ts";
 import { LONG } from "../../../support/long.ts";
 import { launch, ROOT_KEY } from "../../../support/qdfs-server.ts";
@@ -22,6 +23,8 @@ import { TIMEOUT_MS } from "../run-tool.ts";
 import { hashesIn } from "../writer.ts";
 import { type Entry, findDifferences, History } from "./history.ts";
 import { pick } from "./subject.ts";
+
+useFewPartitions();
 
 const newDir = temporaryDirs();
 const LAYOUTS: Record<string, Required<Layout>> = {

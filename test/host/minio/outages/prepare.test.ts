@@ -9,6 +9,7 @@ import { MIB } from "../../../../src/core/limits.ts";
 import { readMoveRecord } from "../../../../src/host/minio/migration-record.ts";
 import { freePort } from "../../../../src/tools/free-port.ts";
 import { startMinio } from "../../../frontends/s3/minio/server.ts";
+import { useFewPartitions } from "../../../support/few-partitions.ts";
 import { builtBinary, bytesOf, until } from "../../../support/harness.ts";
 import { LONG } from "../../../support/long.ts";
 import { RELEASE_0_9_0, releaseOf } from "../../../support/old-release.ts";
@@ -21,6 +22,8 @@ import { Deployment } from "../deployment.ts";
 import type { Access } from "../requests.ts";
 import { hashesIn } from "../writer.ts";
 import { findDifferences, History } from "./history.ts";
+
+useFewPartitions();
 
 const newDir = temporaryDirs();
 const KEY = { MINIO_KMS_SECRET_KEY: `my-key:${Buffer.alloc(32, 1).toString("base64")}` };
