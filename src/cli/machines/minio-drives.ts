@@ -5,6 +5,7 @@ import { pause } from "../../core/base/concurrency/sleep.ts";
 import { messageOf, QdfsError } from "../../core/base/errors.ts";
 import { shellCommand } from "../../core/base/shell.ts";
 import { formatSize } from "../../core/base/units.ts";
+import { whyCodeDoesNotFit } from "../../core/cluster/capacity/domains.ts";
 import { formatCode } from "../../core/cluster/capacity/storage.ts";
 import { formatQuorum, formatQuorumSpec, type QuorumSpec } from "../../core/cluster/quorum/quorum-spec.ts";
 import type { StatusReply } from "../../core/wire/generated/messages.ts";
@@ -80,12 +81,17 @@ export function planMove(paths: readonly string[], given: ClusterShape, output: 
     async prepare(client, isResumed) {
       const awaitDisks = (): Promise<void> => awaitStatus(client, cluster, findAwaitedDisks, "the copy of MinIO's data", output);
       await awaitDisks();
+      const wanted = storage.k === 0 ? storage : { directShards: true, ...storage };
+      const map = await client.refreshMap();
       // An earlier start may have founded the cluster with other flags.
-      if (formatQuorum((await client.refreshMap()).policy) !== formatQuorum(policy)) {
+      if (formatQuorum(map.policy) !== formatQuorum(policy)) {
+        // A higher W may rule out the earlier code. The new one then comes first, with more parity than the old quorum can use.
+        if (map.storage && whyCodeDoesNotFit({ ...map, policy: { ...map.policy, ...policy } }, map.storage) !== undefined)
+          await client.setStorage({ ...wanted, acceptRisk: true });
         await client.setQuorum({ ...policy, automatic: given.quorum === undefined, dryRun: false });
         await awaitDisks();
       }
-      await client.setStorage(storage.k === 0 ? storage : { directShards: true, ...storage });
+      await client.setStorage(wanted);
       if (!isResumed && storage.k > 0) await client.setWeights({ bySize: true, dryRun: false });
       await awaitDisks();
       await client.refreshMap();

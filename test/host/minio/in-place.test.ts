@@ -7,6 +7,9 @@ import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
 import { openTakeover, planMove, removeMinioFiles } from "../../../src/cli/machines/minio-drives.ts";
 import { localizeSingleHost } from "../../../src/cli/machines/single-host.ts";
 import { QdfsError } from "../../../src/core/base/errors.ts";
+import { formatCode } from "../../../src/core/cluster/capacity/storage.ts";
+import { requireCodeFits, withStorage } from "../../../src/core/cluster/capacity/storage-plan.ts";
+import { firstAssignment } from "../../../src/core/cluster/map/placement.ts";
 import { formatQuorumSpec, parseQuorumSpec } from "../../../src/core/cluster/quorum/quorum-spec.ts";
 import { FREE_BYTES_MIN, KIB, MIB } from "../../../src/core/limits.ts";
 import { NodeState } from "../../../src/core/wire/generated/messages.ts";
@@ -23,6 +26,7 @@ import { MinioVolume } from "../../../src/host/minio/volume.ts";
 import { inspectDirectory } from "../../../src/host/supervisor/machines/directories.ts";
 import { parseMachineList } from "../../../src/host/supervisor/machines/machine-list.ts";
 import { newCluster } from "../../../src/supernode/membership/first-map.ts";
+import { mapOf, nodeOf, POLICY } from "../../core/cluster/maps.ts";
 import { ServedS3 } from "../../frontends/s3/served.ts";
 import { useLightClusters } from "../../support/light-clusters.ts";
 import { codeFrom, refusalOf } from "../../support/refusal.ts";
@@ -237,6 +241,31 @@ test.each([
     expect([formatQuorumSpec(plan.quorum), set]).toEqual([quorum, steps]);
   },
 );
+
+test.each([
+  ["n=3", { k: 4, m: 2 }, undefined, "n=6,w=4,r=3 3+3"],
+  ["n=6,w=4,r=3", { k: 3, m: 3 }, "n=3,w=2,r=2", "n=3,w=2,r=2 4+2"],
+])("a move that began with the quorum %s and the code %j continues with the flag %p", async (earlier, code, flag, expected) => {
+  const nodes = [1, 2, 3, 4, 5, 6].map((number) => ({ ...nodeOf(number), hostId: "own" }));
+  const policy = { ...POLICY, ...parseQuorumSpec(earlier) };
+  let map = withStorage({ ...mapOf(3, 1), nodes, policy, partitions: firstAssignment(nodes, policy, 8) }, code);
+  // This leader has the real checks of a code and a quorum.
+  const client = {
+    status: async () => ({ nodes: [] }),
+    refreshMap: async () => map,
+    async setStorage(request) {
+      map = withStorage(map, request);
+    },
+    async setQuorum({ n, w, r, name }) {
+      const next = { ...map, policy: { ...map.policy, n, w, r, name } };
+      requireCodeFits(map, [next], "with it");
+      map = next;
+    },
+  };
+  const plan = planMove(createDrives(3, 3).roots, { quorum: flag && parseQuorumSpec(flag) }, output);
+  await plan.hooksFor(started(), async () => {}).prepare(client, true);
+  expect(`${formatQuorumSpec(map.policy)} ${formatCode(map.storage)}`).toBe(expected);
+});
 
 test("a copy that is much larger than MinIO's data needs an explicit choice", () => {
   const { roots } = createDrives();
