@@ -8,6 +8,7 @@ import { type ServedConsole, serveSharedPage } from "../../../src/frontends/cons
 import type { ProviderConfig } from "../../../src/frontends/iam/oidc/config.ts";
 import { addUser, attachPolicies, type Change, inOrder, putPolicy } from "../../../src/frontends/iam/users/changes.ts";
 import { type S3Server, serveS3 } from "../../../src/frontends/s3/serve.ts";
+import { reducePartitions } from "../../support/few-partitions.ts";
 import { patientClient } from "../../support/patient-client.ts";
 import { ServedS3 } from "../s3/served.ts";
 
@@ -93,6 +94,8 @@ export class SharedConsole implements AsyncDisposable {
     providers: readonly ProviderConfig[] = [],
     more = {},
   ): Promise<SharedConsole> {
+    // An open page has all partitions examined every second, and nothing in these tests depends on their number.
+    using _ = reducePartitions();
     const options = { key: ROOT_KEY, trustedProxies: ["127.0.0.1"], providers, ...more };
     let token: string | undefined;
     const serveSecure = (admin: string) => {
