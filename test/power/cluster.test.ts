@@ -166,7 +166,8 @@ function chunksIn(dataDir: string): number {
 async function lostInRebuild(disks: PowerDisks): Promise<readonly string[]> {
   const files = Array.from({ length: 80 }, (_, n) => ({ path: `/${n}`, bytes: bytesOf(n % 4 === 0 ? 100 : 400_000, n + 1) }));
   const [superDataDir, ...dataDirs] = [SUPERNODE, ...NODES].map((disk) => join(disks.add(disk), "data"));
-  await using cluster = await startCluster({ nodes: 2, quorum: "n=2,w=2,r=1", dataDirs, superDataDir });
+  // With the usual number of partitions, the outages meet some that have moved, some that move, and some that wait.
+  await using cluster = await startCluster({ nodes: 2, quorum: "n=2,w=2,r=1", dataDirs, superDataDir, env: {} });
   await using cleanup = new AsyncDisposableStack();
   const client = await connect({ addresses: [cluster.address], cacheDir: null, runtime });
   cleanup.defer(() => client.close());

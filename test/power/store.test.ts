@@ -3,33 +3,38 @@ import { expect, mock, spyOn, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { seededRandom } from "../../src/adapters/runtime/seeded-random.ts";
+import * as claims from "../../src/adapters/storage/claims/claim.ts";
 import { type DataDir, openDataDir } from "../../src/adapters/storage/data-dir.ts";
 import { DiskChunkFiles } from "../../src/adapters/storage/datanode/chunk-files.ts";
 import { SqliteNodeStore } from "../../src/adapters/storage/datanode/node-store.ts";
 import { DiskLatency } from "../../src/adapters/storage/files/disk-latency.ts";
 import type { KeyFiles } from "../../src/adapters/storage/files/key-file.ts";
+import { DIRECT_BYTES_MIN } from "../../src/adapters/storage/files/new-file.ts";
 import { KEY_BYTES } from "../../src/adapters/storage/files/sealing-key.ts";
+import { WAL_AGE_MS_MAX } from "../../src/adapters/storage/sqlite/sqlite.ts";
 import { SqliteCatalogueStore } from "../../src/adapters/storage/supernode/catalogue-store.ts";
 import { SqliteMapStore } from "../../src/adapters/storage/supernode/map-store.ts";
 import { checksumOf } from "../../src/core/base/checksum.ts";
 import { messageOf } from "../../src/core/base/errors.ts";
 import type { ChunkRow } from "../../src/core/datanode-ports.ts";
+import { LARGE_INLINE_BYTES_MAX } from "../../src/core/limits.ts";
 import { acceptOf, ballotOf, writes } from "../adapters/conformance/node-writes.ts";
 import { MAP } from "../adapters/conformance/sample-map.ts";
 import { fileOf, queryOf } from "../adapters/conformance/super-store.ts";
 import { LONG } from "../support/long.ts";
 import { temporaryDirs } from "../support/temporary-dirs.ts";
-import { canLosePower, dropClaim, PowerDisks } from "./power-disks.ts";
+import { canLosePower, PowerDisks } from "./power-disks.ts";
 
 const SEEDS = LONG ? [1, 2, 3, 4] : [1];
 /** Every moment keeps and reads all that is stored. So time and memory grow with the square of this number. */
 const COMMITS = LONG ? 150 : 30;
 const MOMENTS_MIN = 15;
 const FILES = 100;
-/** A large file now and then fills the log. It is then copied into the database while commits go on. */
+/** This file has the largest row that a DataNode stores. */
 const LARGE = "/large";
-const LARGE_BYTES = 2 ** 21;
 const LARGE_EVERY = 4;
+/** The log is too old after this many commits. It is then copied into the database while commits go on. */
+const COMMITS_PER_LOG = 7;
 /** A low limit, so that the path index folds its rows often. */
 const YOUNG_ROWS_MAX = 64;
 
@@ -57,6 +62,9 @@ async function losePower(disks: PowerDisks, seed: number, { chance, live, check 
     seed,
     work: (note) => live(join(disk, "data"), (step) => note(String(step))),
     judge: async (path, note) => {
+      // As on a local disk. Each of the many starts would wait for the former owner, and start a thread. cluster.test.ts does
+      // that.
+      using _ = spyOn(claims, "claimDirectory").mockReturnValue(() => undefined);
       try {
         await check(join(path, "data"), note === "" ? -1 : Number(note));
       } catch (error) {
@@ -81,12 +89,13 @@ function nodeLife(seed: number, keyFiles?: KeyFiles): Life {
   let counter = 0;
 
   const contentOf = (path: string, accept: number) =>
-    new Uint8Array(path === LARGE ? LARGE_BYTES : 200 + ((accept * 7919) % 12_000)).fill(accept % 251);
+    new Uint8Array(path === LARGE ? LARGE_INLINE_BYTES_MAX : 200 + ((accept * 7919) % 12_000)).fill(accept % 251);
+  const nowMs = (): number => (files.length * WAL_AGE_MS_MAX) / COMMITS_PER_LOG;
   const open = (dataDir: DataDir) =>
-    SqliteNodeStore.open(dataDir.file("node.db"), dataDir.identity.diskId, { youngMax: YOUNG_ROWS_MAX, key: dataDir.key });
+    SqliteNodeStore.open(dataDir.file("node.db"), dataDir.identity.diskId, { youngMax: YOUNG_ROWS_MAX, key: dataDir.key, nowMs });
 
   async function chunkOf(bulk: DiskChunkFiles): Promise<ChunkRow> {
-    const body = Buffer.from(random.hex(64).repeat(1 + below(random.unit() < 0.5 ? 2_000 : 12_000)));
+    const body = Buffer.alloc((random.unit() < 0.25 ? DIRECT_BYTES_MIN : 1) + below(20_000), random.hex(64));
     const row = { chunk: `${random.hex(16)}-0`, owner: "/chunked", sizeBytes: body.length, checksum: checksumOf(body) };
     await bulk.write(row.chunk, once(body), row.checksum, body.length, false);
     return row;
@@ -129,7 +138,6 @@ function nodeLife(seed: number, keyFiles?: KeyFiles): Life {
   }
 
   async function check(data: string, acknowledged: number): Promise<void> {
-    dropClaim(data);
     const dataDir = openDataDir(data, "datanode", random, keyFiles);
     try {
       const store = open(dataDir);
@@ -162,7 +170,7 @@ function nodeLife(seed: number, keyFiles?: KeyFiles): Life {
     }
   }
 
-  return { chance: 0.004, live, check };
+  return { chance: 0.009, live, check };
 }
 
 /** The same on a disk that seems slow. Chunks are then flushed in rounds, and commits on another thread. */
@@ -214,7 +222,6 @@ function superNodeLife(seed: number): Life {
       dataDir.close();
     },
     check(data, acknowledged) {
-      dropClaim(data);
       const dataDir = openDataDir(data, "supernode", random);
       try {
         const store = new SqliteMapStore(dataDir.file("map.db"));
