@@ -20,7 +20,8 @@ export const realClock: Clock = {
 
 export const realTimers: Timers & AlignedTimers = {
   after: (delayMs, run) => {
-    const timer = setTimeout(run, Math.min(delayMs, TIMER_MS_MAX));
+    // The runtime prints a warning about a negative delay, which is what a deadline that has just passed gives.
+    const timer = setTimeout(run, Math.min(Math.max(0, delayMs), TIMER_MS_MAX));
     return () => clearTimeout(timer);
   },
   soon: (run) => void setImmediate(run),

@@ -3,7 +3,7 @@ import { type CancellableTimers, withTimeout } from "../../core/base/concurrency
 /** Real timers, for the code of commands that has no `Runtime`, and must not load the adapters at start-up. */
 export const processTimers: CancellableTimers = {
   after: (delayMs, run) => {
-    const timer = setTimeout(run, delayMs);
+    const timer = setTimeout(run, Math.max(0, delayMs));
     return () => clearTimeout(timer);
   },
 };
