@@ -9,8 +9,8 @@ import { KIB, MIB } from "../../../src/core/limits.ts";
 import { endWithThisProcess } from "../../../src/tools/children.ts";
 import { freePort } from "../../../src/tools/free-port.ts";
 import type { LocalCluster } from "../../../src/tools/local-cluster.ts";
-import { type CommandResult, run, runCommand } from "../../../src/tools/run-command.ts";
-import { builtBinary, PATIENCE_MS, scratch, startCluster, until } from "../../support/harness.ts";
+import { run, runCommand } from "../../../src/tools/run-command.ts";
+import { builtBinary, scratch, startCluster, until } from "../../support/harness.ts";
 import { LONG } from "../../support/long.ts";
 import { installFromConda, manualBlock, nginxPreamble, PROXIES } from "../proxies.ts";
 
@@ -76,21 +76,12 @@ const ROUTES: Readonly<Record<string, [name: string, files: number, forwarder: F
 
 describe.if(LONG).each(["open", "secure"])("in a cluster that is %s", (kind) => {
   let cluster: LocalCluster;
-  /** These take more than a minute, so they run beside the other tests. */
-  let slowUploads: Promise<readonly CommandResult[]>;
-  const started = new AsyncDisposableStack();
   beforeAll(async () => {
     // With this budget, the windows of uploads become wide and narrow in turn.
     const superFlags = ["--memory", "128MiB", ...(kind === "secure" ? ["--secure"] : [])];
-    cluster = started.use(await startCluster({ nodes: 1, quorum: "n=1", superFlags }));
-    if (kind !== "open") return;
-    const script = '{ head -c 1M /dev/zero; sleep 65; echo; } | "$0" put --grpc -q - /slow$$ && "$0" cat --grpc /slow$$';
-    const routes = [await startRoute(nginx(""), started), await startRoute(traefik, started)];
-    slowUploads = Promise.all(
-      routes.map(({ env }) => runCommand("/bin/bash", ["-c", script, builtBinary()], { env, timeoutMs: PATIENCE_MS })),
-    );
+    cluster = await startCluster({ nodes: 1, quorum: "n=1", superFlags });
   });
-  afterAll(() => started.disposeAsync());
+  afterAll(() => cluster?.stop());
 
   async function startRoute(forwarder: Forwarder, cleanup: AsyncDisposableStack) {
     const [dir, port] = [cleanup.use(scratch()).path, await freePort()];
@@ -132,6 +123,12 @@ describe.if(LONG).each(["open", "secure"])("in a cluster that is %s", (kind) => 
 
   if (kind === "open")
     test("an upload outlasts the proxies' default timeouts of a minute", async () => {
-      for (const { stdout, stderr } of await slowUploads) expect(stdout.length, stderr).toBe(MIB + 1);
+      await using cleanup = new AsyncDisposableStack();
+      const script = '{ head -c 1M /dev/zero; sleep 65; echo; } | "$0" put --grpc -q - /slow$$ && "$0" cat --grpc /slow$$';
+      const routes = [await startRoute(nginx(""), cleanup), await startRoute(traefik, cleanup)];
+      const uploads = routes.map(({ env }) =>
+        runCommand("/bin/bash", ["-c", script, builtBinary()], { env, timeoutMs: 180_000 }),
+      );
+      for (const { stdout, stderr } of await Promise.all(uploads)) expect(stdout.length, stderr).toBe(MIB + 1);
     });
 });
