@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Checkout } from "../../src/tools/long-tests/checkout.ts";
-import { EXCLUSIVE_FILES, filesOf, isSearched, PARTS, PERMITTED_SKIPS, TEST_FILES } from "../../src/tools/long-tests/plan.ts";
+import { filesOf, isSearched, PARTS, PERMITTED_SKIPS, TEST_FILES } from "../../src/tools/long-tests/plan.ts";
 import { nextLimit } from "../../src/tools/long-tests/pool.ts";
 import { Results } from "../../src/tools/long-tests/results.ts";
 import { pendingFiles, report, runPending, type Suite } from "../../src/tools/long-tests/suite.ts";
@@ -30,7 +30,6 @@ function suiteOf(sources: Record<string, string>, options: Partial<Suite> = {}) 
     root,
     lines,
     files: Object.keys(sources).map((name) => `${name}.test.ts`),
-    exclusiveFiles: [],
     env: { PATH: process.env.PATH },
     limitMs: 3_600_000,
     permittedSkips: [],
@@ -151,18 +150,6 @@ test("updated timings keep the times of files that failed or did not run, and a 
   const timings = readTimings(path);
   expect(JSON.stringify(timings)).toBe('{"passed":20,"failed":8,"unchosen":7}');
   expect(expectedMs(timings, "new")).toBeGreaterThan(expectedMs(timings, "passed"));
-});
-
-test("an exclusive file runs once, and ends before another file starts", async () => {
-  const isAlone = 'test("is alone", async () => expect(await Bun.file("out/now/other.test.ts.log").exists()).toBe(false));';
-  const suite = suiteOf({ other: PASSES, alone: isAlone }, { jobs: 2, exclusiveFiles: ["alone.test.ts", "not-chosen.test.ts"] });
-  await runPending(suite);
-  await runPending(suite);
-  expect(suite.lines.map((line) => line.split(" in ")[0])).toEqual([
-    "[1/2] alone.test.ts: 1 passed",
-    "[2/2] other.test.ts: 1 passed",
-  ]);
-  expect(EXCLUSIVE_FILES.filter((file) => !TEST_FILES.includes(file))).toEqual([]);
 });
 
 test("more files run while the CPUs are idle, and fewer while they are busy, within bounds", () => {

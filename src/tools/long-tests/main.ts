@@ -6,7 +6,7 @@ import { HOUR_MS } from "../../core/base/units.ts";
 import { BINARY, ROOT } from "../repository.ts";
 import { TEST_ENGINE_ENV } from "../test-runner.ts";
 import { Checkout, shortHash } from "./checkout.ts";
-import { EXCLUSIVE_FILES, filesOf, GROUPS, isSearched, PARTS, PERMITTED_SKIPS, TEST_FILES } from "./plan.ts";
+import { filesOf, GROUPS, isSearched, PARTS, PERMITTED_SKIPS, TEST_FILES } from "./plan.ts";
 import { Results } from "./results.ts";
 import { pendingFiles, report, runPending, type Suite } from "./suite.ts";
 import { expectedMs, GATE_TIMINGS, readTimings, updateTimings } from "./timings.ts";
@@ -64,7 +64,6 @@ function suiteOf(kind: Kind): Suite & { readonly title: string } {
     title: `test:${kind}${shown.length === 0 ? "" : ` with ${shown.join(", ")}`}`,
     root: ROOT,
     files: kind === "search" ? chosen.filter(isSearched) : chosen,
-    exclusiveFiles: EXCLUSIVE_FILES,
     env: { ...env, ...LONG_ENV, ...TEST_ENGINE_ENV },
     // In a search, a single file plants all bugs.
     limitMs: kind === "search" ? 4 * HOUR_MS : HOUR_MS,

@@ -57,9 +57,6 @@ export function isSearched(testFile: string): boolean {
   return false;
 }
 
-/** These files run while no other file does. */
-export const EXCLUSIVE_FILES: readonly string[] = [];
-
 export interface PermittedSkip {
   readonly file: string;
   /** A part of the name of the test, or of its `describe` block. */

@@ -11,8 +11,6 @@ const SLOWEST_SHOWN = 20;
 
 export interface Suite extends FileOptions {
   readonly files: readonly string[];
-  /** These run first, one at a time, if they are among `files`. */
-  readonly exclusiveFiles: readonly string[];
   readonly checkout: Checkout;
   readonly results: Results;
   readonly jobs: number | undefined;
@@ -40,7 +38,7 @@ function printFailures({ file, failures }: FileResult, { results, print }: Suite
 
 /** Stops recording results and starting files if the sources change, because they would be taken for the earlier sources. */
 export async function runPending(suite: Suite): Promise<void> {
-  const { files, exclusiveFiles, results, checkout, print } = suite;
+  const { files, results, checkout, print } = suite;
   const pending = pendingFiles(suite);
   let doneCount = files.length - pending.length;
   let hasChanged = checkout.hasChanged();
@@ -56,9 +54,7 @@ export async function runPending(suite: Suite): Promise<void> {
     printFailures(result, suite);
     for (const line of readFileSync(results.logOf(file), "utf8").split("\n").slice(-LOG_LINES_SHOWN)) print(`  | ${line}`);
   };
-  const parallel = pending.filter((file) => !exclusiveFiles.includes(file));
-  for (const file of exclusiveFiles) if (pending.includes(file)) await run(file);
-  await runPool(parallel, run, suite.jobs);
+  await runPool(pending, run, suite.jobs);
   if (hasChanged) print(`The run stopped, because the checkout is no longer ${checkout.name}.`);
 }
 
