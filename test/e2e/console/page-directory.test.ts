@@ -82,7 +82,8 @@ test.if(HAS_SLAPD && BROWSER !== undefined)(
 
     await slapd.remove(dn);
     await until(async () => (await tryKey(endpoint, second)) !== "ok", "the key of a deleted person ends");
-    await anna.getByRole("link", { name: "S3 keys" }).click();
+    // The page may have noticed the end of the session by itself, and then has no link to click.
+    await anna.goto(`${served.link}/#/keys`);
     await anna.getByRole("heading", { name: "Sign in to qdfs" }).waitFor();
     await admin.reload();
     await admin.getByRole("listitem").getByText("Suspended, because").waitFor();
