@@ -98,12 +98,11 @@ export class AccessKeys {
   }
 
   /**
-   * Reads the keys now if the last attempt has failed. Call it before you tell somebody that a key does not exist.
-   * @throws QdfsError if they still cannot be read
+   * Reads the keys now, and waits longer than `refreshNow`. Call it before you tell somebody that a key does not exist.
+   * @throws QdfsError if they cannot be read
    */
   async requireCurrent(): Promise<void> {
-    await this.refresh();
-    if (this.#lastRead === "done") return;
+    await this.#refreshing; // it may have been answered before a key was created
     const before = this.#keys;
     const keys = await this.#read(OPERATION_BUDGET_MS);
     // A read that has ended meanwhile may be the newer one.

@@ -51,3 +51,12 @@ test("after a failed read, a key is only said to be missing once the keys have b
   await keys.requireCurrent();
   expect(keys.hasKeyNamed("writer")).toBe(true);
 });
+
+test("a key that was created just after a read is not said to be missing", async () => {
+  let stored = new Map();
+  const keys = new AccessKeys(async () => stored, new Map(), { monotonicMs: () => 0 });
+  await keys.refresh();
+  stored = new Map([["NEW", { accessKey: "NEW", name: "writer", owner: "writer", secret: "" }]]);
+  await keys.requireCurrent();
+  expect(keys.hasKeyNamed("writer")).toBe(true);
+});
