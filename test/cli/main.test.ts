@@ -107,7 +107,7 @@ describe("bad usage ends with exit code 2, before any cluster is asked", () => {
           ["sim", "--ops", "0"],
           ["put"],
           ["put", "-", "/a", "--if-version", "x"],
-          ["put", "-", "/a", "--ack", "9"],
+          ["put", "-", "/a", "--ack", "10"],
           ["get", "/a", "-", "--range", "-5"],
           ["supernode", "--port", "70000", "--data", "/tmp/never-made"],
           ["up", "--temp", "--port", "0", "--rebalance-rate", "fast"],
