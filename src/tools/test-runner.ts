@@ -11,16 +11,10 @@ import { TestProgress } from "./test-progress.ts";
 export const TIMINGS = "test/timings.json";
 
 /**
- * The engine has only a few fast memories for WebAssembly, and runs a full garbage collection for each further instance. With
- * many test files in one process, creating the checksum hashers would take seconds.
- */
-export const TEST_ENGINE_ENV = { BUN_JSC_useWasmFastMemory: "0" } as const;
-
-/**
- * The workers keep all CPUs busy, and run most code only briefly. So the engine's background threads and its last compiler tier
+ * Test processes keep all CPUs busy, and run most code only briefly. So the engine's background threads and its last compiler tier
  * cost more than they save. That tier is delayed instead of turned off, because long-lived.ts acts on BUN_JSC_useFTLJIT.
  */
-const WORKER_ENGINE_ENV = {
+export const TEST_ENGINE_ENV = {
   BUN_JSC_thresholdForFTLOptimizeAfterWarmUp: "5000000",
   // Otherwise Bun collects garbage every second, even while a test only waits.
   BUN_GC_TIMER_DISABLE: "1",
@@ -28,6 +22,9 @@ const WORKER_ENGINE_ENV = {
   BUN_JSC_numberOfGCMarkers: "1",
   // The heap may grow to this size without a full collection.
   BUN_JSC_largeHeapSize: String(128 * MIB),
+  // The engine has only a few fast memories for WebAssembly, and runs a full garbage collection for each further instance.
+  // With many test files in one process, creating the checksum hashers would take seconds.
+  BUN_JSC_useWasmFastMemory: "0",
 } as const;
 
 /** How long to wait for the end of the report after `bun test` has exited. A process that a test left may hold the pipe open. */
@@ -66,7 +63,7 @@ export async function runTests(
   ];
   const child = Bun.spawn([process.execPath, "test", ...flags, ...args], {
     cwd: ROOT,
-    env: { ...process.env, ...TEST_ENGINE_ENV, ...WORKER_ENGINE_ENV, QDFS_BIN: binary },
+    env: { ...process.env, ...TEST_ENGINE_ENV, QDFS_BIN: binary },
     stdio: ["ignore", "inherit", "pipe"],
   });
   const printed = printProgress(child.stderr);
