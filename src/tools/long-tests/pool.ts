@@ -20,17 +20,26 @@ function sampleCpus(): { atMs: number; idleMs: number } {
   return { atMs: performance.now(), idleMs: sumBy(all, ({ times }) => times.idle) / all.length };
 }
 
-/** Starts the files in their order. `jobs` fixes how many run at once. */
+/**
+ * Starts the files in their order, one for each CPU. `jobs` fixes how many run at once. Further files fill idle time, and come
+ * from the end, where the quickest are. A slow one would overload the machine for minutes when the others become busy again.
+ */
 export async function runPool(files: readonly string[], run: (file: string) => Promise<void>, jobs?: number): Promise<void> {
   const waiting = [...files];
   const running = new Set<Promise<unknown>>();
-  let limit = jobs ?? availableParallelism();
+  const inOrderMax = jobs ?? availableParallelism();
+  let [limit, inOrder] = [inOrderMax, 0];
+  const start = (work: Promise<unknown>): void => {
+    const done: Promise<unknown> = work.then(() => running.delete(done));
+    running.add(done);
+  };
   let before = sampleCpus();
   while (waiting.length + running.size > 0) {
-    for (const file of waiting.splice(0, Math.max(0, limit - running.size))) {
-      const done: Promise<unknown> = run(file).then(() => running.delete(done));
-      running.add(done);
+    for (const file of waiting.splice(0, inOrderMax - inOrder)) {
+      inOrder += 1;
+      start(run(file).then(() => inOrder--));
     }
+    for (const file of waiting.splice(Math.max(0, waiting.length - (limit - running.size)))) start(run(file));
     await withTimeout(processTimers, SAMPLE_MS, Promise.race(running));
     const now = sampleCpus();
     if (now.atMs - before.atMs < SAMPLE_MS) continue;
