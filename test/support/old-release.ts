@@ -34,17 +34,17 @@ export const RELEASE_0_10_0 = { commit: "b32e4b10c", level: 4 } as const;
 export const RELEASE_0_11_0 = { commit: "7bd58d8fa", level: 4 } as const;
 
 /** Bun installs the locked packages in a tenth of npm's time. The release's own setup checks their versions. */
-const BUILD = `commit=$1 dir=$2 built=$3 bun=$4
+const BUILD = `commit=$1 dir=$2 built=$3 bun=$4 quick=$5
   if [ -e "$built" ]; then exit; fi
   git archive --output "$dir/source.tar" "$commit" || { echo "in a shallow clone, run: git fetch --unshallow"; exit 1; }
   cd "$dir"
   tar -xf source.tar
   "$bun" install --ignore-scripts --no-save
-  QDFS_QUICK_BUILD=0 npm run build
+  QDFS_QUICK_BUILD=$quick npm run build
   cp dist/qdfs "$built.$$"
   mv "$built.$$" "$built"`;
 
-/** The executable of this commit. It is built once from the git history, as it was released, with its own packages. */
+/** The executable of this commit. It is built once from the git history, with its own packages. */
 export function releaseOf(commit: string): string {
   const built = join(CACHE, `qdfs-${commit}`);
   if (existsSync(built)) return built;
@@ -52,6 +52,8 @@ export function releaseOf(commit: string): string {
   mkdirSync(CACHE, { recursive: true });
   // Several test files may need a release at once, and only the first builds it. macOS has no flock.
   const lock = Bun.which("flock") === null ? [] : ["flock", `${built}.lock`];
-  run([...lock, "sh", "-ec", BUILD, "build", commit, dir.path, built, process.execPath], ROOT);
+  // Machine code takes a minute to compile, which pays only for the release that runs under load. Bytecode stores the same.
+  const quick = commit === RELEASE_0_11_0.commit ? "0" : "1";
+  run([...lock, "sh", "-ec", BUILD, "build", commit, dir.path, built, process.execPath, quick], ROOT);
   return built;
 }
