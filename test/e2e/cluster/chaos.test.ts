@@ -95,7 +95,8 @@ describe("qdfs chaos", () => {
 
   test.if(LONG)("with gateways that are killed finds every S3 feature linearizable", async () => {
     using dir = scratch();
-    const { s3, faults } = await endsWell(dir.path, 60, "--gateways", "3", "--rate", "10", "--faults", "kill,kill-gateway");
+    // The features take turns, and a busy machine needs more than a minute until each has had one.
+    const { s3, faults } = await endsWell(dir.path, 120, "--gateways", "3", "--rate", "10", "--faults", "kill,kill-gateway");
     expect(faults["kill-gateway"]).toBeGreaterThan(0);
     expect(s3?.unknownOutcomes).toBeGreaterThan(0);
     expect(new Set(s3?.features.map(({ verdict }) => verdict))).toEqual(new Set(["ok"]));

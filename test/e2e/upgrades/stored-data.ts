@@ -25,10 +25,12 @@ export interface StoredData {
   store(store: Store): Promise<(store: Store) => Promise<void>>;
 }
 
-/** Sends an S3 request with the root key, which must succeed. */
+/** Sends an S3 request with the root key, which must succeed. As SDKs do, it makes three attempts at a read that gets a 503. */
 async function send({ s3 }: Store, method: string, path: string, body?: string | Buffer, more = {}) {
   const headers = { ...(body && { "content-md5": createHash("md5").update(body).digest("base64") }), ...more };
-  const answer = await s3.send(method, path, { body, headers, keepalive: false });
+  const attempt = () => s3.send(method, path, { body, headers, keepalive: false });
+  let answer = await attempt();
+  for (let left = 2; left > 0 && method === "GET" && answer.status === 503; left--) answer = await Bun.sleep(1_000).then(attempt);
   const bytes = Buffer.from(await answer.arrayBuffer());
   if (!answer.ok) throw new Error(`${method} ${path}: ${answer.status} ${bytes}`);
   return { bytes, text: String(bytes), headers: answer.headers };

@@ -104,7 +104,7 @@ test.if(LONG).each([
     for (const index of order) {
       await store.servers[index].stop();
       const run = store.servers[index].start(builtBinary());
-      if (index !== order.at(-1)) await run.says(UPGRADE_NOW);
+      await (index === order.at(-1) ? run.ready : run.says(UPGRADE_NOW));
       if (index === 0) await startGateway();
       await load.untilPuts(12, "ended");
       if (index === pausesAfter) await load.slowly(REPLACE_AFTER_MS.servers + BEYOND_MS);
