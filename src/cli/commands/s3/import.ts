@@ -45,6 +45,8 @@ export class ImportCommand extends WriteCommand {
       * quota: MinIO's quota.
       * tags: the tags of the bucket.
 
+      Times cannot be added by a later import: objects that are already copied keep theirs, and versioning refuses older ones.
+
       A TARGET that anybody can read is refused, unless the policy of the source makes the objects public, too.
 
       To resume an interrupted import, run the same command again. To migrate with little downtime, run it while the old service

@@ -147,7 +147,10 @@ test.if(LONG)("an import can keep times, version IDs, the policy, the quota and 
     policyAuthor: { client: s3.client, caller: { name: accessKey, accessKey } },
   };
   const context = { output: { row() {} }, report: { failed: 0, attempt: (_, work) => work(), guard: (_, work) => work() } };
-  const run = (directory: string) => copyBucket(s3.client, { ...options, directory }, { ...context, progress: { advance() {} } });
+  const run = (directory: string, dryRun = false) =>
+    copyBucket(s3.client, { ...options, directory, dryRun }, { ...context, progress: { advance() {} } });
+  await run("/kept", true);
+  expect((await s3.send("HEAD", "/kept")).status).toBe(404);
   await run("/kept");
   const times = async (bucket: string) => (await s3.send("GET", `/${bucket}?versions`)).text.match(/<LastModified>.*?</g);
   expect(await times("kept")).toEqual(await times("old"));
@@ -160,7 +163,7 @@ test.if(LONG)("an import can keep times, version IDs, the policy, the quota and 
   expect(await (await fetch(`${s3.gateway.endpoint}/kept/kept`)).text()).toBe("one");
   expect(await new Buckets(s3.client, options.runtime).require("kept")).toMatchObject({ quotaBytes: 1e9, tags: [["a", "b"]] });
   expect(await bucketOf("kept").quotaBytes()).toBe(1e9);
-  await expect(run("/new")).rejects.toMatchObject({ code: "WRONG_STATE" });
+  for (const dryRun of [true, false]) await expect(run("/new", dryRun)).rejects.toMatchObject({ code: "WRONG_STATE" });
   await expect(run("/new/below")).rejects.toMatchObject({ code: "BAD_USAGE" });
 
   source.policy = async () => JSON.stringify({ Statement: { ...Statement, Principal: { AWS: "anna" } } });
