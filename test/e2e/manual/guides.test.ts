@@ -105,6 +105,7 @@ test.if(LONG)("gRPC works as docs/guides/library.md says, in a secure cluster", 
 });
 
 test.if(LONG && canMount)("docs/guides/mount.md mounts a directory, and reads an earlier version there", async () => {
+  if (!Bun.which("fusermount3")) await installClients();
   await using guide = await TypedDocument.open("docs/guides/mount.md");
   await guide.serve("qdfs up --temp --no-s3 --nodes 1");
   const guarded = { "mkdir projects": "trap 'fusermount3 -u -z -q projects || true' EXIT; mkdir projects" };
