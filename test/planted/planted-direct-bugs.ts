@@ -205,6 +205,9 @@ export const DIRECT_UNIT_TEST_BUGS: readonly UnitTestBug[] = [
   ...disabledGuards("src/datanode/repair/file-sample.ts", "test/datanode/repair/file-sample.test.ts", [
     ["a half-deleted shard counts as lost", "await parts.stripes.collector.isAnyKept(shards)", "shards.length > 0", "is no loss"],
   ]),
+  ...disabledGuards("src/datanode/stripes/shard-collector.ts", "test/datanode/repair/file-sample.test.ts", [
+    ["a scrub takes silent replicas for consent", "kept !== undefined).length >", "kept !== null).length >", "a scrub reports"],
+  ]),
   ...disabledGuards("src/datanode/stripes/next-step.ts", NARROW_TEST, [
     [
       "a narrow stripe that has lost a shard waits for the missing disk (P78)",

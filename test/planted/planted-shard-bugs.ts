@@ -49,7 +49,7 @@ export const SHARD_BUGS: readonly UnitTestBug[] = [
     ],
     ["a holder vouches for a truncated shard", "if (blob?.size === sizeBytes)", "if (blob)"],
     ["a holder vouches for a shard that it cannot read", "|| this.#bad.has(shard) ?", "?"],
-    ["a put overwrites a shard that is held", "if (this.#vouches(shard)) {", "if (this.#vouches(shard) && isWriters) {"],
+    ["a put overwrites a shard that is held", "this.#vouches(shard, true)", "this.#vouches(shard, true) && isWriters"],
   ]),
   ...disabledGuards("src/datanode/stripes/next-step.ts", "test/datanode/stripes/kept-shards.test.ts", [
     ["a copy is dropped while a holder counts as down", "wanted.filter((node) => !isUp(node)), waitMs", "[], waitMs"],

@@ -456,13 +456,16 @@ export class Scrub {
 
   /** Reads the next shards, which count as chunks. True when there are no more. */
   async #shards(state: ScrubState): Promise<boolean> {
-    const { replica, store, stripes } = this.#parts;
+    const { files, replica, store, stripes } = this.#parts;
     const rows = await replica.readBetweenCommits(() => store.shardsAfter(state.afterChunk, SCRUB_CHUNKS));
+    // A shard's file is deleted before its row (P42), and a crash may come in between.
+    const missing = rows.map(({ shard }) => shard).filter((shard) => files.blob(shard) === undefined);
+    const deleted = missing.length > 0 && (await stripes.collector.areGivenUp(missing)) ? missing : [];
     const before = state.bytes;
     for (const { shard, sizeBytes } of rows) {
       if (this.#worker.isStopped || state.bytes - before >= SCRUB_STEP_BYTES) break;
       state.afterChunk = shard;
-      await stripes.shards.verify(shard);
+      if (!deleted.includes(shard)) await stripes.shards.verify(shard);
       state.bytes += sizeBytes;
       state.chunks += 1;
     }

@@ -176,6 +176,18 @@ export class ShardCollector {
     return answers.some((kept) => kept !== undefined && kept.length > 0);
   }
 
+  /** Whether an interrupted deletion explains that these shards have no files: most replicas answer, and none keeps one. */
+  async areGivenUp(shards: readonly ShardName[]): Promise<boolean> {
+    const answers = await Promise.all(
+      [...this.#questionsAbout(shards)].map(async ([node, asked]) => ({ asked, kept: await this.#keptFor(node, asked) })),
+    );
+    if (answers.some(({ kept = [] }) => kept.length > 0)) return false;
+    return shards.every((shard) => {
+      const replicas = answers.filter(({ asked }) => asked.has(shard));
+      return 2 * replicas.filter(({ kept }) => kept !== undefined).length > replicas.length;
+    });
+  }
+
   /** If a replica does not answer, all of its shards count as needed. */
   async #findUnneeded(shards: readonly ShardName[]): Promise<readonly ShardName[]> {
     const answers = await Promise.all(

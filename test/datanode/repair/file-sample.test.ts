@@ -24,7 +24,8 @@ test.each(["copies", "shards"])("a start begins a scrub only if files of %s are 
   expect((await cluster.until(client.status())).alarms).toEqual([]);
 });
 
-test.each([[[]], [[2, 3]]])("a crash during the deletion of a shard is no loss, with DataNodes %j down", async (down) => {
+/** Restarts DataNode 1, which has crashed between deleting the file and the row of a shard. The others in `down` stay down. */
+async function afterInterruptedDeletion(down: readonly number[]) {
   const cluster = new MemoryCluster();
   await cluster.until(cluster.superNode.setStorage({ k: 2, m: 1, directShards: true, acceptRisk: true }));
   cluster.runtime.advance(2_000);
@@ -40,8 +41,29 @@ test.each([[[]], [[2, 3]]])("a crash during the deletion of a shard is no loss, 
   interrupted.mockRestore();
   expect([files.names(), store.shardUsage().shards]).toEqual([[], 1]);
   cluster.restart(1);
-  const { node } = cluster.member(1);
+  return { cluster, node: cluster.member(1).node, shards };
+}
+
+test.each([[[]], [[2, 3]]])("a crash during the deletion of a shard is no loss, with DataNodes %j down", async (down) => {
+  const { cluster, node } = await afterInterruptedDeletion(down);
   node.sampleChunkFiles();
   cluster.runtime.advance(10_000);
   expect([node.repairs.scrub.state.forced, node.repairs.scrub.found, cluster.fatal]).toEqual([false, 0, []]);
+});
+
+test.each([
+  [[3], 0],
+  [[2, 3], 1],
+])("with DataNodes %j down, a scrub reports %d half-deleted shards", async (down, found) => {
+  const { cluster, node } = await afterInterruptedDeletion(down);
+  node.repairs.scrub.force();
+  cluster.runtime.advance(10_000);
+  expect([node.repairs.scrub.state.finishedAtMs > 0, node.repairs.scrub.found]).toEqual([true, found]);
+});
+
+test("a half-deleted shard that is encoded again raises no alarm", async () => {
+  const { cluster, node, shards } = await afterInterruptedDeletion([3]);
+  const missing = (encoding) => cluster.until(node.stripes.shards.vouch({ shards, verify: false, encoding }));
+  expect([await missing(true), node.stripes.shards.untried]).toEqual([[0], 0]);
+  expect([await missing(false), node.stripes.shards.untried]).toEqual([[0], 1]);
 });
