@@ -12,6 +12,7 @@ import type { Version } from "../../core/wire/generated/messages.ts";
 import { operationLine } from "../check/format.ts";
 import type { RecordedListing, RecordedOperation } from "../check/history.ts";
 import { type Judgement, judge } from "../check/judge.ts";
+import { listsOnlyChosen } from "../check/listings.ts";
 import type { Violation } from "../check/verdict.ts";
 import type { RecordedCall, Round } from "./round.ts";
 import type { ChaosClient, Workload } from "./workload.ts";
@@ -101,9 +102,9 @@ export class Judge {
   async #judge(round: Round, givenUp: () => boolean): Promise<void> {
     for (const path of round.paths) await this.#look(round, path, givenUp);
     for (const finding of [...round.findings, ...failedAndSeen(round.recorded)]) this.blame(finding);
-    const { keepVersions } = this.#client.map.policy;
-    const { recorded } = round;
-    this.#take(judge(recorded.filter(isOperation), recorded.filter(isListing), { keptVersions: keepVersions }));
+    const { map } = this.#client;
+    const options = { keptVersions: map.policy.keepVersions, listsOnlyChosen: listsOnlyChosen(map) };
+    this.#take(judge(round.recorded.filter(isOperation), round.recorded.filter(isListing), options));
     this.#rounds++;
   }
 

@@ -1,9 +1,11 @@
 /** The changes of one file, indexed for checking listings. */
 import { countWhile } from "../../core/base/count-while.ts";
 import type { RecordedListing, RecordedOperation } from "./history.ts";
+import type { CheckOptions } from "./linearizability.ts";
 import { roleOf } from "./model.ts";
 
 type Span = Pick<RecordedListing, "callNs" | "returnNs">;
+type Options = Required<Pick<CheckOptions, "tombstonesErased" | "listsOnlyChosen">>;
 
 export class FileChanges {
   /** Changes that were certainly done, in order of return. */
@@ -21,8 +23,10 @@ export class FileChanges {
   readonly #restarts: boolean;
   /** Changes that were done, but whose version is unknown. */
   readonly #untold: readonly RecordedOperation[];
+  readonly #listsOnlyChosen: boolean;
 
-  private constructor(operations: readonly RecordedOperation[], tombstonesErased: boolean) {
+  private constructor(operations: readonly RecordedOperation[], { tombstonesErased, listsOnlyChosen }: Options) {
+    this.#listsOnlyChosen = listsOnlyChosen;
     this.#restarts = tombstonesErased && operations.some(({ kind }) => kind === "rm");
     for (const operation of operations) {
       const role = roleOf(operation);
@@ -51,19 +55,21 @@ export class FileChanges {
   }
 
   /** Grouped by path. */
-  static of(operations: readonly RecordedOperation[], tombstonesErased: boolean): ReadonlyMap<string, FileChanges> {
+  static of(operations: readonly RecordedOperation[], options: Options): ReadonlyMap<string, FileChanges> {
     const changes = operations.filter(({ kind }) => kind !== "get");
     return new Map(
-      [...Map.groupBy(changes, ({ path }) => path)].map(([path, ofFile]) => [path, new FileChanges(ofFile, tombstonesErased)]),
+      [...Map.groupBy(changes, ({ path }) => path)].map(([path, ofFile]) => [path, new FileChanges(ofFile, options)]),
     );
   }
 
   /** The puts and restores that may have created this version before the listing ended. */
-  makersOf(version: number, { returnNs }: Span): readonly RecordedOperation[] {
+  makersOf(version: number, { callNs, returnNs }: Span): readonly RecordedOperation[] {
     const told = this.#byVersion.get(version) ?? [];
-    const isMaker = ({ kind, callNs }: RecordedOperation) => kind !== "rm" && callNs <= returnNs;
-    if (told.length > 0 && !this.#restarts) return told.filter(isMaker);
-    return [...told, ...this.#untold, ...this.#open].filter(isMaker);
+    const isMaker = (change: RecordedOperation) => change.kind !== "rm" && change.callNs <= returnNs;
+    if (told.length === 0 || this.#restarts) return [...told, ...this.#untold, ...this.#open].filter(isMaker);
+    // Until a change has returned with this number, an open change may have it, and be undone.
+    const isTaken = this.#listsOnlyChosen || told.some((change) => (change.returnNs ?? 0) < callNs);
+    return (isTaken ? told : [...told, ...this.#open]).filter(isMaker);
   }
 
   /** The change with the highest version that returned before the listing began, if that version is above `version`. */

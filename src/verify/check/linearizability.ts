@@ -21,6 +21,8 @@ export interface CheckOptions {
   readonly keptVersions?: number;
   /** Tombstones may have been erased during the history, after which versions begin at 1 again. Default false. */
   readonly tombstonesErased?: boolean;
+  /** R was never below W, so no listing has shown a change that was undone later (P73). Default false. */
+  readonly listsOnlyChosen?: boolean;
   /**
    * Maximum number of steps for a file and for the whole history, not counting one per operation. Then the checker gives up.
    * Defaults: CHECK_FILE_STEPS_MAX, CHECK_STEPS_MAX.

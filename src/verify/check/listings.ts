@@ -3,15 +3,18 @@
  * single moment. It promises this (`qdfs help consistency`):
  * - It has every put that returned before it began, at that version or a later one, unless a removal may have followed.
  * - It has no file whose removal returned before it began, unless the file may have been written again.
- * - It has no file or version that no operation created.
+ * - It has no file or version that no operation created. A change with an unknown outcome may be shown, and be undone later.
  *
  * For eventual listings, and for those that report that something may be missing, only the last point counts.
  */
 
 import { countWhile } from "../../core/base/count-while.ts";
+import { distinctSets } from "../../core/cluster/map/replica-sets.ts";
 import { CHECK_VIOLATIONS_MAX } from "../../core/limits.ts";
+import type { ClusterMap } from "../../core/wire/generated/messages.ts";
 import { FileChanges } from "./file-changes.ts";
 import type { RecordedListing, RecordedOperation } from "./history.ts";
+import type { CheckOptions } from "./linearizability.ts";
 import type { Violation } from "./verdict.ts";
 
 export interface ListingVerdict {
@@ -22,13 +25,17 @@ export interface ListingVerdict {
   readonly violations: readonly Violation[];
 }
 
-/** `tombstonesErased` is as in CheckOptions. */
+/** The option of that name for a cluster with this map. */
+export function listsOnlyChosen(map: ClusterMap): boolean {
+  return distinctSets(map).every(({ r, w }) => r >= w);
+}
+
 export function checkListings(
   operations: readonly RecordedOperation[],
   listings: Iterable<RecordedListing>,
-  { tombstonesErased = false }: { readonly tombstonesErased?: boolean } = {},
+  { tombstonesErased = false, listsOnlyChosen = false }: CheckOptions = {},
 ): ListingVerdict {
-  const files = FileChanges.of(operations, tombstonesErased);
+  const files = FileChanges.of(operations, { tombstonesErased, listsOnlyChosen });
   const paths = [...files.keys()].sort();
   const violations: Violation[] = [];
   let listingsChecked = 0;

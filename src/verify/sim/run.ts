@@ -13,6 +13,7 @@ import { FLAP_HOLD_MS_MAX, LEFT_PARTITION_MS } from "../../core/limits.ts";
 import { lastNumber } from "../../core/register/archived.ts";
 import type { RecordedOperation } from "../check/history.ts";
 import { judge } from "../check/judge.ts";
+import { listsOnlyChosen } from "../check/listings.ts";
 import { SimCluster } from "./cluster.ts";
 import type { Disk } from "./disk.ts";
 import { Faults } from "./faults.ts";
@@ -128,6 +129,7 @@ class Run {
   readonly #rests: Rests;
   /** Undefined in a run with one SuperNode. */
   #several: SeveralSuperNodes | undefined;
+  #listsOnlyChosen = true;
 
   constructor(plan: Plan, keepTrace: boolean) {
     const { seed } = plan.options;
@@ -145,6 +147,7 @@ class Run {
         this.#registers.durable(disk, writes);
         this.#maps.durable(disk, writes);
         if (hasSeveral && writes.map !== undefined) this.#chosen.shown(`${disk.key} adopts`, writes.map);
+        if (writes.map !== undefined) this.#listsOnlyChosen &&= listsOnlyChosen(writes.map);
         this.#stripes.durable(disk, writes);
         this.#thinRows.durable(disk, writes);
         if (writes.stripes?.length || writes.shards?.length) this.#faults.stripes.stepped(disk);
@@ -496,7 +499,8 @@ class Run {
     const operations = erases ? this.#recorder.operations.flatMap(withoutVersion) : this.#recorder.operations;
     const { keepVersions, versioned } = this.#plan.shape;
     const listings = erases || versioned ? [] : this.#recorder.listings; // their versions must not go back
-    const verdict = judge(operations, listings, { keptVersions: versioned ? Number.POSITIVE_INFINITY : keepVersions });
+    const keptVersions = versioned ? Number.POSITIVE_INFINITY : keepVersions;
+    const verdict = judge(operations, listings, { keptVersions, listsOnlyChosen: this.#listsOnlyChosen });
     if (verdict.verdict === "unknown") this.#trace.event("the checker gave up");
     for (const { path, contradiction, operations: core } of verdict.violations) {
       const listed = core.some(({ kind }) => kind === "ls");

@@ -77,7 +77,7 @@ describe("a listing", () => {
           path: "/",
           entries: version === null ? [] : [{ path: "/f", version }],
         });
-        const { verdict } = checkListings(history, [listing]);
+        const { verdict } = checkListings(history, [listing], { listsOnlyChosen: true });
         seen[verdict]++;
         expect(verdict).toBe(isPromised(history, listing, version) ? "ok" : "violated");
       }),
@@ -98,6 +98,15 @@ describe("a listing", () => {
     );
     violated([put(0, 1, 1, "a"), rm(5, 9, 2)], ls(6, 8, [2]), "a listing shows version 2, which no operation had created");
     ok([unknownPut(0, "a")], ls(2, 3, [1]), ls(2, 3, []));
+  });
+
+  test("may show a change that is undone later, unless the cluster lists only what is chosen", () => {
+    for (const later of [put(5, 6, 1, "b"), rm(1, 6, 1)]) {
+      const [history, listing] = [[unknownPut(0, "a"), later], ls(2, 3, [1])];
+      ok(history, listing);
+      expect(checkListings(history, [listing], { listsOnlyChosen: true }).verdict).toBe("violated");
+    }
+    violated([unknownPut(0, "a"), rm(1, 2, 1)], ls(3, 4, [1]), "a listing shows version 1, which no operation had created");
   });
 
   test("that is wrong is shown with its entry for the file and what contradicts it", () => {
