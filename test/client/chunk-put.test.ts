@@ -11,9 +11,16 @@ const REFUSALS = {
 
 /** Stores a chunk on replicas of which two must take it. Each gives its answers in turn, and then repeats the last one. */
 function outcomeOf(...answers: string[][]): Promise<string> {
+  const configuration = { number: 1, sets: [{ nodes: answers.map((_, at) => at + 1), w: 2, r: answers.length - 1 }] };
+  return outcomeIn(configuration, configuration, answers);
+}
+
+/** The put begins in `configuration`, and the client's map has `newest` by the first retry. */
+function outcomeIn(configuration, newest, answers: string[][]): Promise<string> {
   const stores = {
     retryTimeoutMs: answers.length > 2 ? 30_000 : 0,
     lags: () => false,
+    knownConfiguration: () => newest,
     async put(node) {
       const own = answers[node - 1];
       const answer = own.length > 1 ? own.shift() : own[0];
@@ -21,7 +28,6 @@ function outcomeOf(...answers: string[][]): Promise<string> {
       return { checksum: "sum" };
     },
   };
-  const configuration = { number: 1, sets: [{ nodes: answers.map((_, at) => at + 1), w: 2, r: answers.length - 1 }] };
   const chunk = { chunk: "c", owner: "/a", bytes: new Uint8Array(1), checksum: "sum", configuration, what: "chunk 0 of /a" };
   return new ChunkPut(stores, realRuntime("quiet"), chunk).durable.then(
     () => "stored",
@@ -51,4 +57,9 @@ test("a full replica is not asked again while the others are only making room", 
   const full = ["full", "stored", "stored"];
   expect(await outcomeOf(["stored"], full, ["purging", "purging", "stored"])).toBe("stored");
   expect(full).toEqual(["stored", "stored"]);
+});
+
+test("a chunk that waits for a lost replica goes to its replacement", async () => {
+  const withNodes = (number, nodes) => ({ number, sets: [{ nodes, w: 2, r: 1 }] });
+  expect(await outcomeIn(withNodes(1, [1, 2]), withNodes(2, [1, 3]), [["stored"], ["down"], ["stored"]])).toBe("stored");
 });

@@ -138,6 +138,8 @@ export class ChunkPut {
       }
       await sleep(this.#runtime.timers, backoffMs(this.#runtime.random, RETRY_BASE_MS, tries, RETRY_MAX_MS));
       if (!this.#wanted()) return;
+      // A replica that is lost may have been replaced since the others answered.
+      this.#follow(this.#stores.knownConfiguration(chunk));
       if (!this.#makingRoom.has(node)) this.#retryFull();
     }
   }

@@ -121,10 +121,16 @@ export class ChunkStores {
     return stores;
   }
 
-  /** The newest known configuration of a chunk's partition, after trying to fetch number `wanted`, which `node` has adopted. */
+  /** The newest known configuration of a chunk's partition. */
+  knownConfiguration(chunk: ChunkId): Configuration {
+    const { map } = this.#holder;
+    return configurationOf(map, chunkPartitionOf(map, chunk));
+  }
+
+  /** The same after trying to fetch number `wanted`, which `node` has adopted. */
   async seekConfiguration(chunk: ChunkId, wanted: number, node: NodeNumber): Promise<Configuration> {
     const holder = this.#holder;
-    const known = () => configurationOf(holder.map, chunkPartitionOf(holder.map, chunk));
+    const known = () => this.knownConfiguration(chunk);
     const address = holder.map.nodes.find(({ number }) => number === node)?.grpc;
     // The first call may only join a refresh that began before the change.
     for (let tries = 0; tries < 2 && known().number < wanted; tries += 1) await holder.refresh(address);
