@@ -3,14 +3,15 @@
  */
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { existsSync, mkdtempSync, realpathSync, renameSync, rmSync } from "node:fs";
+import { cpSync, existsSync, mkdtempSync, realpathSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Exit } from "../../src/core/base/errors.ts";
 import { VERSION } from "../../src/core/base/version.ts";
 import { ROOT } from "../../src/tools/repository.ts";
+import { scratch as scratchDir } from "../support/harness.ts";
 import { LONG } from "../support/long.ts";
-import { RELEASE_0_11_0, releaseOf } from "../support/old-release.ts";
+import { RELEASE_0_2_0, RELEASE_0_7_0, RELEASE_0_11_0, releaseOf } from "../support/old-release.ts";
 import { Network, unpackImage } from "./containers.ts";
 import { ControlPlane } from "./control-plane.ts";
 import { deletePods } from "./delete-pods.ts";
@@ -116,6 +117,15 @@ describe.if(LONG)("the Helm chart", () => {
     test("passes Helm's lint, and has the version of qdfs", async () => {
       await helm("lint", "--strict", "deploy/helm");
       expect(Bun.YAML.parse(await helm("show", "chart", "deploy/helm"))).toMatchObject({ version: VERSION, appVersion: VERSION });
+    });
+
+    // With --reuse-values, Helm leaves out the defaults that a chart has gained since.
+    test.each([RELEASE_0_2_0, RELEASE_0_7_0, RELEASE_0_11_0])("renders with only the values of $commit", async ({ commit }) => {
+      using chart = scratchDir();
+      cpSync(join(ROOT, "deploy/helm"), chart.path, { recursive: true });
+      const values = await new RunningProcess(["git", "show", `${commit}:deploy/helm/values.yaml`], { cwd: ROOT }).ok();
+      writeFileSync(join(chart.path, "values.yaml"), values);
+      expect(await helm("template", "qdfs", chart.path)).toContain("name: qdfs-supernode");
     });
 
     test.each([true, false])("gateway.accessLog=%p decides whether gateways log requests", async (isOn) => {

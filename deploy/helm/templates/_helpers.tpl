@@ -37,7 +37,7 @@ upgrade adds none unless it is asked to.
 */}}
 {{- define "qdfs.supernodes" -}}
 {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-supernode" (include "qdfs.name" .)) -}}
-{{- $isChoosing := and .Values.chooseErasureCode (not (or (int .Values.quorum.write) (int .Values.quorum.read))) -}}
+{{- $isChoosing := and (not (empty .Values.chooseErasureCode)) (not (or (int .Values.quorum.write) (int .Values.quorum.read))) -}}
 {{- $copies := int .Values.quorum.copies | default (ternary (int .Values.datanode.replicas) 3 $isChoosing) -}}
 {{- $first := ternary 5 3 (ge $copies 5) -}}
 {{- int .Values.supernode.replicas | default (int (dig "spec" "replicas" 0 ($installed | default dict))) | default $first -}}
