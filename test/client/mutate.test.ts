@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import { BUSY_HEDGE_MS } from "../../src/client/files/mutate.ts";
+import { sleep } from "../../src/core/base/concurrency/sleep.ts";
 import { QdfsError } from "../../src/core/base/errors.ts";
 import { HEDGE_MS, UNAVAILABLE_TIMEOUT_MS } from "../../src/core/limits.ts";
 import { mutated, refused, silence, testCluster, testMap } from "./fakes.ts";
@@ -319,4 +320,32 @@ test("an early answer of W replicas is not final unless the coordinator says so,
   c.sessions.scripts.set(1, ({ mutate }) => ({ mutated: { ...mutated(mutate, 1).mutated, chosen: false } }));
   const client = await c.client();
   expect(await c.run(client.put("/f", bytes, { ack: 2 }))).toMatchObject({ guarantee: "early-ack", acks: 2 });
+});
+
+test.each([
+  ["fails too", "NOT_FOUND"],
+  ["applies it", "done"],
+  ["stays silent", "OUTCOME_UNKNOWN"],
+])("if a later attempt fails for good, and the first then %s, the result is %s", async (first, expected) => {
+  const c = testCluster();
+  const gone = new QdfsError("NOT_FOUND", "the source is gone");
+  const asked = Promise.withResolvers();
+  c.sessions.scripts.set(1, async (request) => {
+    c.sessions.states.set(1, "silent");
+    await asked.promise;
+    await sleep(c.runtime.timers, 1);
+    if (first === "stays silent") return silence();
+    if (first === "fails too") throw gone;
+    return applies(3)(request);
+  });
+  c.sessions.scripts.set(2, () => {
+    asked.resolve();
+    return gone;
+  });
+  const client = await c.client();
+  const result = client.put("/f", bytes).then(
+    () => "done",
+    ({ code }) => code,
+  );
+  expect(await c.run(result)).toBe(expected);
 });

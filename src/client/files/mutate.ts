@@ -177,6 +177,8 @@ class Mutating {
   #refusal: QdfsError | undefined;
   /** The most informative definite failure so far. */
   #failure: QdfsError | undefined;
+  /** A failure that no further attempt can mend. */
+  #hopeless: QdfsError | undefined;
 
   constructor(ports: MutatePorts, mutation: Mutation) {
     this.#ports = ports;
@@ -226,6 +228,7 @@ class Mutating {
       this.#pendingAt.delete(event.node);
       if (event.kind === "failed") {
         waitMs = await this.#onFailure(event.node, event.error);
+        if (this.#hopeless !== undefined) return await this.#awaitLastAnswers(this.#hopeless);
         continue;
       }
       const done = this.#onAnswer(event.node, event.attempt, event.mutated);
@@ -345,18 +348,15 @@ class Mutating {
   }
 
   /** Records a failure, then goes on or gives up. Returns how long to wait for an event. @throws QdfsError */
-  async #onFailure(node: NodeNumber, error: unknown): Promise<number> {
-    const code = codeOf(error);
-    if (code === undefined || !(error instanceof QdfsError)) throw error;
-    this.#noteCause(node, error);
+  async #onFailure(node: NodeNumber, thrown: unknown): Promise<number> {
+    const error = this.#noteFailure(node, thrown);
+    const { code } = error;
     if (!isDefinite(code)) {
-      this.#attempts.endedOpen();
       // The file's head no longer records this operation, so no further attempt can learn its outcome (P12).
       if (error.details.forgotten === true && this.#attempts.pending === 0)
         throw withDetails(this.#unknown("the file has had too many changes since"), { forgotten: true });
       return await this.#next(code, node);
     }
-    this.#attempts.endedDefinitely();
     if (code === "STALE_STAMP" && this.#attempts.nothingDone) {
       const { counter } = error.details;
       if (typeof counter === "number") {
@@ -370,18 +370,38 @@ class Mutating {
     if (this.#refusal !== undefined && this.#attempts.nothingDone) throw this.#refusal;
     if (this.#needsResending(error)) throw error;
     if (isInformative(code)) this.#failure = error;
-    if (ERRORS[code].retry === "never" && code !== "WRONG_CLUSTER") throw this.#ended(code, error.message);
-    return await this.#next(code, node);
+    if (ERRORS[code].retry !== "never" || code === "WRONG_CLUSTER") return await this.#next(code, node);
+    this.#hopeless = error;
+    return 0;
+  }
+
+  /** Gives the attempts in progress a moment to end, because the outcome is then known. @throws QdfsError */
+  async #awaitLastAnswers({ code, message }: QdfsError): Promise<MutationDone> {
+    const endMs = Math.min(this.#elapsedMs() + LAST_ATTEMPT_MS, this.#mutation.budgetMs);
+    while (this.#attempts.pending > 0) {
+      const event = await this.#events.next(Math.max(0, endMs - this.#elapsedMs()));
+      if (event === undefined || event.kind === "aborted") break;
+      this.#pendingAt.delete(event.node);
+      if (event.kind === "failed") this.#noteFailure(event.node, event.error);
+      const done = event.kind === "answered" ? this.#onAnswer(event.node, event.attempt, event.mutated) : undefined;
+      if (done !== undefined) return done;
+    }
+    throw this.#ended(code, message);
   }
 
   #needsResending({ details }: QdfsError): boolean {
     return this.#mutation.canResend === true && details.isLost === true && this.#attempts.nothingDone;
   }
 
-  #noteCause(node: NodeNumber, error: QdfsError): void {
+  /** Ends the node's attempt, and returns its failure. @throws the error if it is a bug */
+  #noteFailure(node: NodeNumber, error: unknown): QdfsError {
+    if (!(error instanceof QdfsError)) throw error;
+    if (isDefinite(error.code)) this.#attempts.endedDefinitely();
+    else this.#attempts.endedOpen();
     this.#causes.set(node, messageOf(error));
     if (detailsOf(error, "STORAGE_FULL").expectsRoom === false) this.#expectingNoRoom.add(node);
     else this.#expectingNoRoom.delete(node);
+    return error;
   }
 
   /** After a failure, asks another replica at once, or backs off if all have failed. Gives up after the retry timeout. */
