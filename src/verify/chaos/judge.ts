@@ -7,12 +7,12 @@
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { isOperatingFailure } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
+import { listsOnlyChosen } from "../../core/cluster/map/replica-sets.ts";
 import type { Runtime } from "../../core/ports.ts";
 import type { Version } from "../../core/wire/generated/messages.ts";
 import { operationLine } from "../check/format.ts";
 import type { RecordedListing, RecordedOperation } from "../check/history.ts";
 import { type Judgement, judge } from "../check/judge.ts";
-import { listsOnlyChosen } from "../check/listings.ts";
 import type { Violation } from "../check/verdict.ts";
 import type { RecordedCall, Round } from "./round.ts";
 import type { ChaosClient, Workload } from "./workload.ts";

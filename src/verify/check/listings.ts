@@ -9,9 +9,7 @@
  */
 
 import { countWhile } from "../../core/base/count-while.ts";
-import { distinctSets } from "../../core/cluster/map/replica-sets.ts";
 import { CHECK_VIOLATIONS_MAX } from "../../core/limits.ts";
-import type { ClusterMap } from "../../core/wire/generated/messages.ts";
 import { FileChanges } from "./file-changes.ts";
 import type { RecordedListing, RecordedOperation } from "./history.ts";
 import type { CheckOptions } from "./linearizability.ts";
@@ -23,11 +21,6 @@ export interface ListingVerdict {
   readonly listingsViolated: number;
   /** One violation for each of the first few listings, in order. */
   readonly violations: readonly Violation[];
-}
-
-/** The option of that name for a cluster with this map. */
-export function listsOnlyChosen(map: ClusterMap): boolean {
-  return distinctSets(map).every(({ r, w }) => r >= w);
 }
 
 export function checkListings(

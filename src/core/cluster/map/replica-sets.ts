@@ -28,3 +28,8 @@ export function haveSameSets(one: ClusterMap, other: ClusterMap): boolean {
 function keyOf({ nodes, w, r }: ReplicaSet): string {
   return `${[...nodes].sort((a, b) => a - b).join()} ${w} ${r}`;
 }
+
+/** Whether replicas that are enough to read can always settle a value, too. A listing then never shows one in doubt (P73). */
+export function listsOnlyChosen(map: ClusterMap): boolean {
+  return distinctSets(map).every(({ r, w }) => r >= w);
+}
