@@ -11,8 +11,8 @@ import { TestProgress } from "./test-progress.ts";
 export const TIMINGS = "test/timings.json";
 
 /**
- * Test processes keep all CPUs busy, and run most code only briefly. So the engine's background threads and its last compiler tier
- * cost more than they save. That tier is delayed instead of turned off, because long-lived.ts acts on BUN_JSC_useFTLJIT.
+ * Test processes keep all CPUs busy, and run most code only briefly. So the engine's background threads and its last compiler
+ * tier cost more than they save. That tier is delayed instead of turned off, because long-lived.ts acts on BUN_JSC_useFTLJIT.
  */
 export const TEST_ENGINE_ENV = {
   BUN_JSC_thresholdForFTLOptimizeAfterWarmUp: "5000000",
