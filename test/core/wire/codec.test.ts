@@ -1,8 +1,16 @@
 /** Decoders return what the types in messages.ts promise, and refuse anything else. */
 import { describe, expect, test } from "bun:test";
 import protobuf from "protobufjs";
-import { requestSizeBytes } from "../../../src/adapters/transport/session/batch-size.ts";
-import { BATCH_BYTES_MAX, HEADERS_BYTES_MAX } from "../../../src/core/limits.ts";
+import { answerSizeBytes, requestSizeBytes } from "../../../src/adapters/transport/session/batch-size.ts";
+import {
+  BATCH_BYTES_MAX,
+  CHUNKS_MAX,
+  EXTENTS_MAX,
+  HEADERS_BYTES_MAX,
+  KEY_ENVELOPE_BYTES_MAX,
+  MESSAGE_BYTES_MAX,
+  METADATA_BYTES_MAX,
+} from "../../../src/core/limits.ts";
 import { batchCodec, codecOf, headCodec } from "../../../src/core/wire/codec.ts";
 import { messageTypes } from "../../../src/tools/protos.ts";
 import { someBytes, testVersion } from "../../client/fakes.ts";
@@ -196,6 +204,22 @@ describe("a decoder", () => {
     const put = { version: testVersion(0, someBytes(8), { headers }), content: someBytes(8) };
     const mutate = { path: "/a", operation, attempt: 1, budgetMs: 1, ack: 0, put };
     expect(codecOf("Request").encode({ id: 1, mutate }).length).toBeLessThan(requestSizeBytes({ mutate }));
+  });
+
+  test("is sent the largest version, in a request and in its answer", () => {
+    const chunks = Math.ceil(CHUNKS_MAX / EXTENTS_MAX);
+    const sizes = { chunkSizeBytes: 2 ** 26, first: 1, sizeBytes: 2 ** 28 };
+    const extent = { upload: "0".repeat(16), ...sizes, checksums: someBytes(8 * chunks), compressedSizes: someBytes(4 * chunks) };
+    const version = {
+      ...testVersion(0, someBytes(8)),
+      extents: Array(EXTENTS_MAX).fill(extent),
+      headers: { a: "x".repeat(HEADERS_BYTES_MAX + KEY_ENVELOPE_BYTES_MAX) },
+      metadata: { a: "x".repeat(METADATA_BYTES_MAX) },
+    };
+    const mutate = { path: "/a", operation: version.operation, attempt: 1, budgetMs: 1, ack: 0, put: { version } };
+    const mutated = { outcome: 1, version, acks: 1, chosen: true };
+    for (const estimate of [requestSizeBytes({ mutate }), answerSizeBytes({ mutated })])
+      expect(estimate).toBeLessThanOrEqual(MESSAGE_BYTES_MAX - BATCH_BYTES_MAX);
   });
 
   test("refuses a string that is not valid UTF-8, in any kind of buffer", () => {

@@ -37,8 +37,13 @@ function sizeBytes(value: unknown): number {
   if (value instanceof Uint8Array) return FIELD_BYTES + value.length;
   let bytes = FIELD_BYTES;
   if (Array.isArray(value)) for (const item of value) bytes += sizeBytes(item);
-  else for (const key in value) bytes += key.length * UTF8_BYTES_MAX + sizeBytes(value[key as keyof typeof value]);
+  else for (const key in value) bytes += key.length * UTF8_BYTES_MAX + fieldBytes(key, value[key as keyof typeof value]);
   return bytes;
+}
+
+/** A version may have so many extents that the names of their fields would make it seem too large to send. */
+function fieldBytes(key: string, value: unknown): number {
+  return sizeBytes(key === "extents" && Array.isArray(value) ? value.map(Object.values) : value);
 }
 
 /**
