@@ -199,6 +199,8 @@ export class AdminApi implements AdminEndpoint {
         if (next !== undefined && isManager({ ...context, signer: { ...context.signer, caller: next } })) return after;
         throw new AdminError("XMinioIAMActionNotAllowed", LOCKS_OUT);
       };
+      // A new user must not get the name of an S3 key, however new that key is.
+      await callers.keys.refreshNow();
       const result = await (callers.register ?? noAccount()).change(checked, { by, isS3Key: (name) => owners.hasKeyNamed(name) });
       if (result.before !== result.after) runtime.log.info("the users were changed", { by, ...changedNames(result) });
       if (record !== undefined) record.changes = describeDifferences(result);

@@ -5,7 +5,7 @@ import { json } from "node:stream/consumers";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { QdfsError } from "../../../../src/core/base/errors.ts";
 import { OWN_SERVICE_ACCOUNTS_MAX } from "../../../../src/frontends/iam/service-accounts.ts";
-import { usersAccountKey } from "../../../../src/frontends/iam/users/account.ts";
+import { createS3Key, usersAccountKey } from "../../../../src/frontends/iam/users/account.ts";
 import { addServiceAccount, addUser, attachPolicies, inOrder, setPolicies } from "../../../../src/frontends/iam/users/changes.ts";
 import { UserRegister } from "../../../../src/frontends/iam/users/register.ts";
 import { SEALED_CALLS_MAX } from "../../../../src/frontends/s3/admin/admin-api.ts";
@@ -184,6 +184,15 @@ describe("a gateway", () => {
     expect(await call(root, "PUT update-group-members", "us-east-1")).toBe("400 XMinioAdminConfigBadJSON");
     expect(await call(root, "PUT update-group-members", "us-east-1", 4)).toBe("426 XMinioAdminVersionMismatch");
     expect(await call(root, "DELETE del-config-kv", "us-east-1")).toBe("501 NotImplemented");
+  });
+
+  test("refuses a user with the name of an S3 key that was created a moment ago", async () => {
+    await using s3 = await withUsers();
+    const body = await sealBody(Buffer.from('{"secretKey":"a-secret-key","status":"enabled"}'), CHIEF[1], random);
+    expect(await outcomeOf(signed(s3.gateway, CHIEF, "GET groups"))).toStartWith("200");
+    await createS3Key(s3.client, realRuntime("warn"), { name: "camera", role: "reader", prefixes: ["/"], untilMs: 0 });
+    const answer = await fetch(signed(s3.gateway, CHIEF, "PUT add-user?accessKey=camera"), { body });
+    expect(await answer.text()).toContain("already an S3 key called camera");
   });
 
   test("keeps a manager from locking itself out through a group", async () => {
