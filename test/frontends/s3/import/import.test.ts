@@ -146,12 +146,15 @@ test.if(LONG)("an import can keep times, version IDs, the policy, the quota and 
     keep: { times: true, versionIds: true, policy: true, quota: true, tags: true },
     policyAuthor: { client: s3.client, caller: { name: accessKey, accessKey } },
   };
-  const context = { output: { row() {} }, report: { failed: 0, attempt: (_, work) => work(), guard: (_, work) => work() } };
+  const notices = [];
+  const output = { row() {}, notice: (text) => notices.push(text) };
+  const context = { output, report: { failed: 0, attempt: (_, work) => work(), guard: (_, work) => work() } };
   const run = (directory: string, dryRun = false) =>
     copyBucket(s3.client, { ...options, directory, dryRun }, { ...context, progress: { advance() {} } });
   await run("/kept", true);
   expect((await s3.send("HEAD", "/kept")).status).toBe(404);
   await run("/kept");
+  expect(notices).toEqual([expect.stringContaining("allows requests without a key")]);
   const times = async (bucket: string) => (await s3.send("GET", `/${bucket}?versions`)).text.match(/<LastModified>.*?</g);
   expect(await times("kept")).toEqual(await times("old"));
   const read = async (id: string, bucket = "kept") => await s3.send("GET", `/${bucket}/kept?versionId=${id}`);
@@ -173,6 +176,16 @@ test.if(LONG)("an import can keep times, version IDs, the policy, the quota and 
       JSON.stringify({ Statement: { ...Statement, Condition: { Null: { "s3:versionid": isAbsent } } } });
     expect(await uncarriedSettings(source, "kept")).toHaveLength(isAbsent ? 1 : 0);
   }
+});
+
+test("an import says that the objects which an unversioned bucket already has keep their times", async () => {
+  for (const path of ["/timeless", "/timed-later", "/timed-later/a"]) await s3.send("PUT", path);
+  const notices = [];
+  const parts = { client: s3.client, runtime: realRuntime("warn"), remote: bucketOf("timeless"), prefix: "", by: "" };
+  const onNotice = (text) => notices.push(text);
+  for (const directory of ["/timed-at-once", "/timed-later"])
+    await new SettingsImport({ ...parts, directory, keep: { times: true }, onNotice }).begin();
+  expect(notices).toEqual([expect.stringContaining("those already in timed-later keep theirs")]);
 });
 
 test("an import from a running MinIO skips a policy that would open more than it did there", async () => {
