@@ -339,7 +339,7 @@ export class DiskChunkFiles implements ChunkFiles {
   fileSystem(): FileSystemUse | undefined {
     const usedBytes = this.#measure(usedBytesIn);
     if (usedBytes === undefined) return undefined;
-    const quarantinedBytes = this.#quarantineSize.bytes(`${usedBytes} ${this.#changes}`);
+    const quarantinedBytes = this.#quarantineSize.bytes(this.#changes, usedBytes);
     return {
       device: this.#device,
       usedBytes,

@@ -19,8 +19,12 @@ export class FolderSize {
     this.#clock = clock;
   }
 
-  /** The result of the last count. A new one begins only if `stamp` has changed, so that an idle disk is left alone. */
-  bytes(stamp: string): number {
+  /**
+   * The result of the last count. So that an idle disk is left alone, a new one begins only after one of the server's own
+   * `changes`, or if the owner may have deleted files. On a shared volume, `usedBytes` changes all the time.
+   */
+  bytes(changes: number, usedBytes: number): number {
+    const stamp = `${changes} ${this.#sizeBytes > 0 && usedBytes}`;
     if (stamp !== this.#countedStamp && this.#clock.monotonicMs() >= this.#dueMs) {
       this.#countedStamp = stamp;
       void this.#count();
