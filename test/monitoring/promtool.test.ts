@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { FakeRuntime } from "../../src/adapters/runtime/fake-runtime.ts";
 import { EventLoopWatch, processMetrics } from "../../src/adapters/telemetry/process-metrics.ts";
 import { MemoryCluster } from "../datanode/memory-cluster.ts";
+import { webhookAt } from "../frontends/s3/receiver.ts";
 import { ServedS3 } from "../frontends/s3/served.ts";
 import { ScriptedCluster } from "../supernode/scripted-cluster.ts";
 import { LONG } from "../support/long.ts";
@@ -43,7 +44,7 @@ describe.if(LONG || Bun.which("promtool") !== null)("promtool", () => {
   test("finds nothing wrong with the metrics of an S3 gateway", async () => {
     await using s3 = await ServedS3.start({
       metricsAccess: { token: "right" },
-      webhooks: [{ name: "index", url: "http://127.0.0.1" }],
+      targets: [webhookAt("index", "http://127.0.0.1:1/")],
     });
     await s3.send("PUT", "/photos");
     const metrics = await (await fetch(`${s3.gateway.endpoint}/.metrics`)).text();

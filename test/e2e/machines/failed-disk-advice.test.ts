@@ -102,7 +102,7 @@ for (const lost of [1, 2])
     const named = `data${lost} on 127.0.0.1 is not used`;
     const { follow } = await advice(store, named, "qdfs recover --accept-loss");
     if (lost === 2) {
-      await advice(store, "down, no heartbeat", "qdfs recover");
+      await advice(store, ": down, no heartbeat", "qdfs recover");
       expect(await refused(machine, ["remove", "--dead", await store.nodeOn(lost)])).toContain("qdfs recover --dry-run");
       await machine.ok(["quorum", "set", "n=1", "--no-wait"]);
     }

@@ -76,7 +76,7 @@ test.if(WITH_MACHINES)("a first start that is killed again and again gets the de
 test.if(WITH_MACHINES)("three disks are replaced at once, although two of five SuperNodes have no majority", async () => {
   await using network = await TestNetwork.create(1);
   const store = await SeveralDisks.mount(network, 5);
-  await store.create("--quorum", "majority,n=5");
+  await store.create("--quorum", "majority,n=5", "--storage", "copies");
   await store.machine.ok(["repair"]);
   const names = await Promise.all(firstDisks(3).map((disk) => store.nodeOn(disk)));
   await store.takeAway(...firstDisks(3));

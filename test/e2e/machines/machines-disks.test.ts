@@ -132,7 +132,7 @@ test.if(WITH_MACHINES)(
     const disks = await disksOf(network, machine, "data1");
     const log = join(machine.disks, "log");
     const start = () => machine.exec(["sh", "-c", `"$0" supernode --data ${network.mount}/data1 2> ${log}`, machine.binary]);
-    const clusterId = () => until(async () => (await machine.rows(["status"]).catch(() => []))[0]?.clusterId, "it serves");
+    const clusterId = () => until(async () => (await machine.status().catch(() => undefined))?.clusterId, "it serves");
     const first = start();
     const before = await clusterId();
     await disks.unmount();

@@ -5,6 +5,7 @@ import { HARMLESS_HEADERS } from "../../../src/frontends/s3-protocol/unsupported
 import { xml } from "../../../src/frontends/s3-protocol/xml.ts";
 import { LONG } from "../../support/long.ts";
 import { itemOf, MODEL, membersOf } from "./amazon-model.ts";
+import { webhookAt } from "./receiver.ts";
 import { ServedS3 } from "./served.ts";
 
 /** Inputs, besides HARMLESS_HEADERS, for which a senseless value changes nothing and is not refused, and why that is right. */
@@ -56,7 +57,7 @@ let s3: ServedS3;
 let count = 0;
 
 beforeAll(async () => {
-  s3 = await ServedS3.start({ webhooks: [{ name: "hook", url: "http://127.0.0.1:1/" }] }, undefined, { isEncrypted: true });
+  s3 = await ServedS3.start({ targets: [webhookAt("hook", "http://127.0.0.1:1/")] }, undefined, { isEncrypted: true });
   await s3.send("PUT", "/locked", "", { "x-amz-bucket-object-lock-enabled": "true" });
   await s3.send("PUT", "/locked/source", "x");
 });

@@ -210,7 +210,7 @@ test.if(LONG)("all gateways trust a webhook's certificate once it is in certs/CA
     await server.ready;
     await notifyingBucket(server, "data");
     await send(server, "PUT", "data/a", { body: "1" });
-    await until(() => server.log().includes("the webhook cannot be reached"), "the certificate is refused");
+    await until(() => /notifications are waiting.*self.signed certificate/.test(server.log()), "the certificate is refused");
     expect(server.log()).toContain("has no certificate in PEM format");
     expect(hook.bodies).toEqual([]);
   }
