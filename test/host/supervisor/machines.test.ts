@@ -13,7 +13,12 @@ import { Standing } from "../../../src/core/wire/generated/messages.ts";
 import { inspectDirectory, visitDirectory } from "../../../src/host/supervisor/machines/directories.ts";
 import { assignSlots, displacedBy, incompleteMachines, needsSuperNode } from "../../../src/host/supervisor/machines/disk-plan.ts";
 import { Disks } from "../../../src/host/supervisor/machines/disks.ts";
-import { findOwnMachine, parseMachineList, superNodePlaces } from "../../../src/host/supervisor/machines/machine-list.ts";
+import {
+  findOwnMachine,
+  ownSuperNodesMax,
+  parseMachineList,
+  superNodePlaces,
+} from "../../../src/host/supervisor/machines/machine-list.ts";
 import { askMachine, serveMachinePort } from "../../../src/host/supervisor/machines/machine-port.ts";
 import { readMachineRecord, writeMachineRecord } from "../../../src/host/supervisor/machines/machine-record.ts";
 import { MachineState } from "../../../src/host/supervisor/machines/machine-state.ts";
@@ -371,6 +376,9 @@ describe("an empty directory", () => {
     expect(places("http://{a...c}/d", "http://d/d{1...3}")).toBe("abcdd");
     expect(places("http://a/d{1...4}", "http://{b...c}/d")).toBe("abc");
     expect(places("http://{a...b}/d{1...4}")).toBe("a");
+    const kept = (wanted, ...words) => ownSuperNodesMax(parseMachineList(words), wanted);
+    expect([kept(5, "http://{a...e}/d{1...4}"), kept(3, "http://{a...e}/d{1...4}")]).toEqual([2, 1]);
+    expect(kept(5, "http://a/d{1...5}", "http://{b...c}/d")).toBe(1);
   });
 
   test("makes its machine incomplete until it has joined", () => {

@@ -10,7 +10,7 @@ import { settlesWithin } from "../time-limit.ts";
 import type { WaitingLog } from "../waiting-log.ts";
 import { type Directory, FURTHER_OFFSETS, isMember, type ServerDirectory } from "./directories.ts";
 import { diskIdIn, type FurtherStep, furtherIn, planFurther } from "./further-plan.ts";
-import { countOwnSuperNodes } from "./machine-list.ts";
+import { countOwnSuperNodes, ownSuperNodesMax } from "./machine-list.ts";
 import type { MachineOptions } from "./machine-options.ts";
 import type { MachineState } from "./machine-state.ts";
 import { setAside } from "./supernode-directory.ts";
@@ -32,6 +32,8 @@ export class FurtherSuperNodes {
   #join: "running" | "ended" | undefined;
   /** How many SuperNodes the map asks of one machine of several, as far as its memory allows. */
   #share = 1;
+  /** How many it may keep of those that it runs already. */
+  #keptMax = SUPERNODES_MAX;
   #isChanging = false;
   #isSettingAside = false;
 
@@ -44,7 +46,8 @@ export class FurtherSuperNodes {
     const { options, state } = this.#parts;
     if (options.list.length === 1) return state.record.superNodes ?? 1;
     // A member stays when the list or the memory changes, because the machine that would take over may not have started yet.
-    return Math.max(this.#share, ...Object.keys(state.record.furtherOn ?? {}).map((portOffset) => Number(portOffset) + 1));
+    const counts = Object.keys(state.record.furtherOn ?? {}).map((portOffset) => Number(portOffset) + 1);
+    return Math.max(this.#share, ...counts.filter((count) => count <= this.#keptMax));
   }
 
   /** Takes on this machine's share of the SuperNodes that the map asks for, unless the owner has chosen a number. */
@@ -54,6 +57,7 @@ export class FurtherSuperNodes {
     const fits = share <= options.superNodes.withMemory;
     if (options.list.length > 1) {
       this.#share = fits ? Math.max(1, share) : 1;
+      this.#keptMax = ownSuperNodesMax(options.list, map.policy.supernodes ?? 0);
       const isShort = share > this.wanted && map.supernodes.length < SUPERNODES_MAX;
       const advice =
         "this machine should run a second SuperNode, so that more disks may fail. Restart it with 40 MiB more --memory";

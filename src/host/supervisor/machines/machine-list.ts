@@ -73,6 +73,11 @@ export function countOwnSuperNodes(list: MachineList, own: ListedMachine, wanted
   return superNodePlaces(list, wanted).filter(({ name }) => name === own.name).length;
 }
 
+/** How many of them one machine of several may keep beyond a change of its share. With more, it could have a majority. */
+export function ownSuperNodesMax(list: MachineList, wanted: number): number {
+  return superNodePlaces(list, wanted).length === SUPERNODES_MAX ? 2 : 1;
+}
+
 /** Whether the cluster is confined to this machine's loopback interface. */
 export function isLocalList(list: MachineList): boolean {
   return list.length === 1 && list[0].name === LOCAL_MACHINE;
