@@ -39,11 +39,14 @@ async function typed(script: string): Promise<Record<string, string>> {
 /** Enters a new clone, which is built already. test/install/npm.test.ts runs the real `npm start`. */
 const enterClone = (name: string): string => `mkdir ~/${name}; cd ~/${name}; ln -s "$DIST" dist`;
 
-/** Nothing is measured here, so a benchmark ends after a number of operations. One that must last gets a low rate. */
+/**
+ * Nothing is measured here, so a benchmark ends after a number of operations. One that must last gets a low rate: it has a
+ * duration, or the cluster notices meanwhile that a server was killed.
+ */
 const lighter = (commands: string): string =>
   commands.replaceAll(
     /^qdfs bench --mix(?!.*--rate).*/gm,
-    (line) => `${line} ${line.includes("--duration") ? "--rate 50" : "--count 400"}`,
+    (line) => `${line} ${line.includes("--duration") || commands.startsWith("kill -9") ? "--rate 50" : "--count 400"}`,
   );
 
 const readme = (name: string): string => lighter(block(README, name)).replace(/^npm start\n/, "dist/qdfs up");
