@@ -87,5 +87,5 @@ const RECORD = bucketRecord({ ...VERSIONED, PolicyConfigJSON, QuotaConfigJSON: '
 fuzz("any settings of a bucket or of the server are read or refused", fc.tuple(edits, fc.jsonValue()), ([changes, json]) => {
   unlessRefused(() => parseBucketRecord("photos", edited(RECORD, changes), () => {}));
   unlessRefused(() => parseBucketRecord("photos", Buffer.concat([RECORD.subarray(0, 4), encode(json)]), () => {}));
-  unlessRefused(() => checkServerConfig(Buffer.from(JSON.stringify({ api: json })), () => {}));
+  unlessRefused(() => checkServerConfig(Buffer.from(JSON.stringify({ api: json })), () => {}, {}));
 });
