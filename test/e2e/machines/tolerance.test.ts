@@ -64,7 +64,8 @@ for (const disks of [3, 4, 5, 6, 7, 8, 9, 12])
       await store.expectReadable();
       expect((await s3.as(ANNA).send("GET", `/${BUCKET}/object-2`, { keepalive: false })).status).toBe(200);
       await until(async () => (await machine.status()).tolerance.disks.reads === reads - failed, "the status counts the failure");
-      expect((await machine.run(["status"])).exit).toBe(failed <= writes ? Exit.DONE : Exit.UNAVAILABLE);
+      const { exit, stdout, stderr } = await machine.run(["status"]);
+      expect(exit, `${failed} failed: ${stdout}${stderr}`).toBe(failed <= writes ? Exit.DONE : Exit.UNAVAILABLE);
       expect(await health("cluster")).toBe(failed <= writes ? 200 : 503);
       if (failed <= writes) await objects.putSome(machine);
       else expect(await refusesSomePut(store)).toBe(true);
