@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { createHmac } from "node:crypto";
 import { realRuntime } from "../../../../src/adapters/runtime/runtime.ts";
 import { policyFindings } from "../../../../src/core/doctor/policies.ts";
+import { USERS_KNOWN_MS } from "../../../../src/core/limits.ts";
 import { storedPolicyWarnings } from "../../../../src/frontends/doctor/stored-policy-warnings.ts";
 import { S3Keys } from "../../../../src/frontends/iam/keys/s3-keys.ts";
 import { isManager, mayManageOwnServiceAccounts } from "../../../../src/frontends/iam/managing.ts";
@@ -270,6 +271,8 @@ describe.each(["open", "secure"])("in a cluster that is %s", (kind) => {
     const takeName = changes.addServiceAccount(narrow.accessKey, changes.ROOT_USER, { secretKey: "a-secret-key" });
     await expect(world.changeUsers(takeName)).rejects.toThrow("reserved");
 
+    // A change of the users waits until no gateway has an older copy (P64). The world skips that wait, but this gateway cannot.
+    await Bun.sleep(USERS_KNOWN_MS);
     const scrape = async ({ accessKey, secretKey }) => {
       const parts = [{ alg: "HS512" }, { sub: accessKey, iss: "prometheus", exp: 4e9 }];
       const text = parts.map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
