@@ -6,19 +6,21 @@ import type { NodeHealth } from "../../core/wire/generated/messages.ts";
 /** A peer counts as unreachable once its session has not been ready for this long. A reconnect takes less time. */
 const UNREACHED_MS = 3_000;
 
+export type ShardHealth = Pick<NodeHealth, "lacksShards" | "outOfReach">;
+
 export class OwnHealth {
   readonly #clock: Clock;
   readonly #isFull: () => boolean;
-  readonly #lacksShards: () => boolean;
+  readonly #ofShards: () => ShardHealth;
   readonly #device: string | undefined;
   /** For each peer whose session is not ready, the monotonic time at which that was first seen. */
   #notReadySinceMs: ReadonlyMap<NodeNumber, number> = new Map();
 
-  constructor(clock: Clock, isFull: () => boolean, lacksShards: () => boolean, device: string | undefined) {
+  constructor(clock: Clock, isFull: () => boolean, ofShards: () => ShardHealth, device: string | undefined) {
     this.#device = device;
     this.#clock = clock;
     this.#isFull = isFull;
-    this.#lacksShards = lacksShards;
+    this.#ofShards = ofShards;
   }
 
   /** Records the peers whose sessions are not ready now. The sessions to all other peers are. */
@@ -30,6 +32,6 @@ export class OwnHealth {
   report(): NodeHealth {
     const nowMs = this.#clock.monotonicMs();
     const unreached = [...this.#notReadySinceMs].flatMap(([peer, sinceMs]) => (nowMs - sinceMs >= UNREACHED_MS ? [peer] : []));
-    return { full: this.#isFull(), unreached, lacksShards: this.#lacksShards(), ...(this.#device && { device: this.#device }) };
+    return { full: this.#isFull(), unreached, ...this.#ofShards(), ...(this.#device && { device: this.#device }) };
   }
 }

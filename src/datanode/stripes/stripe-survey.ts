@@ -71,6 +71,8 @@ export interface SurveyFigures
     Pick<StorageReport, "mapVersion" | "spares" | "waitsFor"> {
   /** Some of the `incomplete` stripes, which have lost a shard or its holder. */
   readonly incompleteSample: readonly ChunkId[];
+  /** The DataNodes whose shards were not counted. */
+  readonly outOfReach: readonly NodeNumber[];
 }
 
 export class StripeSurvey {
@@ -93,6 +95,7 @@ export class StripeSurvey {
     return {
       ...this.#counts,
       incompleteSample: [...this.#incompleteSample],
+      outOfReach: this.conditions.map.nodes.flatMap(({ number }) => (this.conditions.isUp(number) ? [] : [number])),
       mapVersion: this.conditions.map.version,
       spares: Array.from({ length: levels }, (_, spare) => this.#spares[spare] ?? 0),
       waitsFor: [...this.#waitsFor]

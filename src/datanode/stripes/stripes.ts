@@ -16,6 +16,7 @@ import type { Finding, Recheck, StorageReport } from "../../core/wire/generated/
 import { chunkOfShard, isShardName, NO_HOLDER } from "../../core/wire/stripe.ts";
 import type { CopyFault, CopyFaults, RecordedFault } from "../health/copy-faults.ts";
 import type { LoadMeter } from "../health/load-meter.ts";
+import type { ShardHealth } from "../health/own-health.ts";
 import { ChunkDigests } from "./chunk-digests.ts";
 import { ParityKeys } from "./parity-keys.ts";
 import { ShardCollector, type ShardCollectorParts } from "./shard-collector.ts";
@@ -200,8 +201,9 @@ export class Stripes {
   }
 
   /** Whether this replica has a chunk that cannot be read, because too few of its shards are reachable. */
-  get lacksShards(): boolean {
-    return (this.#keeper.survey?.unreadable ?? 0) > 0;
+  get health(): ShardHealth {
+    const { survey } = this.#keeper;
+    return survey?.unreadable ? { lacksShards: true, outOfReach: survey.outOfReach } : { lacksShards: false };
   }
 
   /**

@@ -42,6 +42,8 @@ test.each([
   ["one DataNode is cut off", { 1: { unreached: [2, 3] }, 2: { unreached: [1] }, 3: { unreached: [1] } }, [200, 200]],
   ["no DataNode reaches another", { 1: { unreached: [2, 3] }, 2: { unreached: [1, 3] }, 3: { unreached: [1, 2] } }, [503, 200]],
   ["a chunk has too few shards", { 2: { lacksShards: true } }, [503, 503]],
+  ["a chunk has too few shards without a fourth one", { 2: { lacksShards: true, outOfReach: [4] } }, [503, 503]],
+  ["one has counted the shards before another had started", { 2: { lacksShards: true, outOfReach: [3, 4] } }, [200, 200]],
 ])("cluster and cluster/read are true when all DataNodes answer, but %s", async (_, said, statuses) => {
   const health = healthWith([majority], [1, 2, 3], undefined, said);
   const answers = ["cluster", "cluster/read"].map((route) => health.answer("GET", `/minio/health/${route}`, undefined));

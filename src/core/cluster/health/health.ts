@@ -79,9 +79,15 @@ export function brokenLinks(
   return new Map(links.filter(([, others]) => others.length > 0));
 }
 
-/** Whether a `live` DataNode knows of a chunk that has too few shards within reach. */
+/**
+ * Whether a `live` DataNode knows of a chunk that has too few shards within reach. Its finding is outdated if it has missed a
+ * DataNode that is live, as happens when they start one after another.
+ */
 export function lacksShards({ health }: ObservedMap, live: ReadonlySet<NodeNumber>): boolean {
-  return [...live].some((node) => health?.get(node)?.lacksShards);
+  return [...live].some((node) => {
+    const own = health?.get(node);
+    return own?.lacksShards && !own.outOfReach?.some((missed) => live.has(missed));
+  });
 }
 
 /**

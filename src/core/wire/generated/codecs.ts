@@ -2198,7 +2198,7 @@ function writeChange(w: DirectWriter, m: Message): void {
   if (m.deletedAtMs != null) w.uint32(56).uint64(m.deletedAtMs);
 }
 function readNodeHealth(r: StrictReader, outer: number): Message {
-  const m: Message = { full: false, unreached: [], lacksShards: false, device: "" };
+  const m: Message = { full: false, unreached: [], lacksShards: false, device: "", outOfReach: [] };
   while (r.pos < r.len) {
     const tag = r.exact32();
     switch (tag) {
@@ -2206,6 +2206,7 @@ function readNodeHealth(r: StrictReader, outer: number): Message {
       case 18: case 16: r.uint32s(tag, m.unreached); break;
       case 24: m.lacksShards = r.bool(); break;
       case 34: m.device = r.string(); break;
+      case 42: case 40: r.uint32s(tag, m.outOfReach); break;
       default: r.skip(tag);
     }
   }
@@ -2217,6 +2218,7 @@ function writeNodeHealth(w: DirectWriter, m: Message): void {
   if (m.unreached?.length > 0) { w.uint32(18).fork(); for (const value of m.unreached) w.uint32(value); w.ldelim(); }
   if (m.lacksShards != null) w.uint32(24).bool(m.lacksShards);
   if (m.device != null) w.uint32(34).string(m.device);
+  if (m.outOfReach?.length > 0) { w.uint32(42).fork(); for (const value of m.outOfReach) w.uint32(value); w.ldelim(); }
 }
 function readChangeBatch(r: StrictReader, outer: number): Message {
   const m: Message = { changes: [], diskId: "", current: 0, through: 0, generation: 0, life: "", run: "", commits: 0, health: null, timeMs: 0, heldMs: 0 };
