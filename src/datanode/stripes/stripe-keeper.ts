@@ -52,6 +52,8 @@ export class StripeKeeper {
   /** Undefined while erasure coding is not in use on this node. */
   #planner: StripePlanner | undefined;
   #failure = "";
+  /** When the first step failed after which no chunk has been encoded, monotonic. */
+  #failingSinceMs = Number.POSITIVE_INFINITY;
   /** For how many chunks in a row the holders had no room, and when encoding may go on (monotonic). */
   #refusals = 0;
   #encodeAtMs = 0;
@@ -95,6 +97,11 @@ export class StripeKeeper {
     return this.survey?.waitsFor || this.#failure;
   }
 
+  /** Since when erasure coding has made no progress for that reason, monotonic. Infinity if it is not blocked. */
+  get blockedSinceMs(): number {
+    return this.survey?.waitsFor ? Number.NEGATIVE_INFINITY : this.#failingSinceMs;
+  }
+
   /** How many rebuilds may still succeed soon. A survey that is due counts as one, because it may find some. */
   get untried(): number {
     const isCounting = this.#planner ? this.survey === undefined || this.isStale : !this.#parts.stripeRecords.isEmpty;
@@ -122,7 +129,10 @@ export class StripeKeeper {
   /** Reads a slice of the index if a scan is due, and then runs the tasks that are due. Returns false if nothing is left. */
   async #round(): Promise<boolean> {
     const { maps, runtime, stripeRecords, stripeTiming } = this.#parts;
-    if (!this.#planner?.tasks.values().some(({ failures }) => failures > 0)) this.#failure = "";
+    if (!this.#planner?.tasks.values().some(({ failures }) => failures > 0)) {
+      this.#failure = "";
+      this.#failingSinceMs = Number.POSITIVE_INFINITY;
+    }
     if (!maps.map.storage && stripeRecords.isEmpty) {
       this.#planner = undefined;
       return false;
@@ -203,7 +213,9 @@ export class StripeKeeper {
       this.#refusals = 0;
     }
     const stripe = stripeRecords.of(chunk)?.stripe;
-    if (!encodes(step) || hasShards || stripe === undefined || !isSameCode(stripe, maps.map.storage)) return;
+    if (!encodes(step) || stripe === undefined || !isSameCode(stripe, maps.map.storage)) return;
+    this.#failingSinceMs = Number.POSITIVE_INFINITY;
+    if (hasShards) return;
     this.#refusals = 0;
     for (const node of replicasOf(configurationOf(maps.map, chunkPartitionOf(maps.map, chunk))))
       if (node !== maps.self) holders.hint(node, { chunks: [], shards: [], encoded: [chunk] });
@@ -214,6 +226,7 @@ export class StripeKeeper {
     const { retryMsMin, retryMsMax, recheckMs } = this.#parts.stripeTiming;
     const { chunk, step } = task;
     this.#failure = messageOf(error);
+    this.#failingSinceMs = Math.min(this.#failingSinceMs, clock.monotonicMs());
     log.debug("a chunk is not stored as it should be yet", { chunk, step, why: this.#failure });
     task.retryAtMs = clock.monotonicMs() + exponentialMs(retryMsMin, task.failures, retryMsMax);
     task.failures += 1;

@@ -18,7 +18,7 @@ import type { StripeKeeper } from "./stripe-keeper.ts";
 
 /** Writers wait for encoding if the waiting period is shorter than this, and a copy was dropped within this time. */
 const PATIENCE_MS = 15_000;
-/** The latter time if steps have failed, or are blocked. A holder that has no room may still be freeing some. */
+/** They wait this long while steps only fail, or are blocked. A holder that has no room may still be freeing some. */
 const BLOCKED_PATIENCE_MS = 5_000;
 /** The periodic check of the disk notices freed space within this time. */
 const NOTICED_MS = 1_000;
@@ -100,7 +100,8 @@ export class UploadGate {
     const nowMs = runtime.clock.monotonicMs();
     this.#freeingSinceMs = sizeBytes === 0 ? undefined : (this.#freeingSinceMs ?? nowMs);
     const stalledMs = nowMs - Math.max(this.#freeingSinceMs ?? nowMs, keeper.droppedAtMs) - keptMs;
-    return stalledMs < (keeper.waitsFor === "" ? PATIENCE_MS : BLOCKED_PATIENCE_MS) ? sizeBytes : 0;
+    const blockedMs = Math.min(stalledMs, nowMs - keeper.blockedSinceMs);
+    return stalledMs < PATIENCE_MS && blockedMs < BLOCKED_PATIENCE_MS ? sizeBytes : 0;
   }
 
   #refusal(error: unknown): unknown {

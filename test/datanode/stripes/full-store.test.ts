@@ -2,9 +2,11 @@
 import { afterEach, beforeAll, expect, spyOn, test } from "bun:test";
 import type { Client } from "../../../src/client/client.ts";
 import { warmUpChecksums } from "../../../src/core/base/checksum.ts";
+import { QdfsError } from "../../../src/core/base/errors.ts";
 import { ENCODING_FREE_BYTES_MIN, encodingRoomBytes } from "../../../src/core/cluster/capacity/coming-space.ts";
 import { FREE_BYTES_MIN, MIB } from "../../../src/core/limits.ts";
 import { isShardName } from "../../../src/core/wire/stripe.ts";
+import { StripeSteps } from "../../../src/datanode/stripes/stripe-steps.ts";
 import { stripeTiming } from "../../../src/datanode/stripes/stripe-timing.ts";
 import { someBytes } from "../../client/fakes.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
@@ -83,6 +85,20 @@ test.each([56 * CHUNK_BYTES, 100])("without a waiting period, a put of %d bytes 
   await setCode(0);
   cluster.runtime.advance(1_000);
   expect((await put("/new", sizeBytes)).path).toBe("/new");
+});
+
+test("a put waits for encoding that is slow, although its first steps have failed", async () => {
+  await startFull();
+  const [{ take }, failed] = [StripeSteps.prototype, new Set()];
+  using _slow = spyOn(StripeSteps.prototype, "take").mockImplementation(async function (chunk) {
+    await new Promise((resolve) => cluster.runtime.timers.after(3_000, resolve));
+    if (failed.has(this)) return await take.call(this, chunk);
+    failed.add(this);
+    throw new QdfsError("STORAGE_FULL", "dn-1 has no room for more shards");
+  });
+  await setCode(undefined);
+  cluster.runtime.advance(1_000);
+  expect((await put("/new", 2 * CHUNK_BYTES)).path).toBe("/new");
 });
 
 /** Three disks with 2+1, on which all copies wait for their hour. One file is in the trash, and is old enough to be purged. */
