@@ -112,12 +112,13 @@ export class Judge {
   async #look(round: Round, path: Path, givenUp: () => boolean): Promise<void> {
     for (;;) {
       try {
-        const current = await this.#workload.read(JUDGE_CLIENT, round, path);
+        const first = await this.#workload.read(JUDGE_CLIENT, round, path);
         const kept = round.latest(path) === 0 ? [] : await this.#client.versions(path);
         for (const { version, tombstone } of kept)
-          if (!tombstone && version !== current?.version) await this.#workload.read(JUDGE_CLIENT, round, path, version);
+          if (!tombstone && version !== first?.version) await this.#workload.read(JUDGE_CLIENT, round, path, version);
         for (const missing of lostPuts(round.recorded, path, kept, this.#client.map.policy.keepVersions)) this.blame(missing);
-        const { version = null, valueId = null } = current ?? {};
+        // Any of these reads may have completed a change with an unknown outcome, which is then no longer open.
+        const { version = null, valueId = null } = (await this.#workload.read(JUDGE_CLIENT, round, path)) ?? {};
         this.#fates.set(path, { version, valueId, open: openChanges(round.recorded, path) });
         return;
       } catch (error) {

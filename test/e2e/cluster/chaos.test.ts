@@ -6,7 +6,7 @@
  * The runs take minutes, so they are long tests. QDFS_SEED repeats the faults, but not the timing of the processes.
  */
 import { describe, expect, test } from "bun:test";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Exit } from "../../../src/core/base/errors.ts";
 import { type CommandResult, runCommand } from "../../../src/tools/run-command.ts";
@@ -27,7 +27,12 @@ async function chaos(dir: string, ...args: readonly string[]): Promise<CommandRe
 /** The result of a run that must succeed. If it fails, the error shows the run's output. */
 async function endsWell(dir: string, durationSec: number, ...args: readonly string[]): Promise<ChaosResult> {
   const { exit, stdout, stderr } = await chaos(dir, "--seed", `${SEED}`, "--duration", `${durationSec}s`, "--json", ...args);
-  if (exit !== Exit.DONE) throw new Error(`exit ${exit}; again: QDFS_SEED=${SEED}\n${stdout}\n${stderr}`);
+  if (exit !== Exit.DONE) {
+    // A seed repeats the faults, but not their timing, so the histories and logs of the run are the only evidence.
+    const kept = `${dir}-failed`;
+    renameSync(dir, kept);
+    throw new Error(`exit ${exit}; again: QDFS_SEED=${SEED}\n${stdout}\n${stderr}\n${dir} was moved to ${kept}`);
+  }
   const result: ChaosResult = JSON.parse(stdout.toString());
   process.stderr.write(`chaos, seed ${SEED}: ${JSON.stringify({ ...result.faults, ...result.check })}\n`);
   expect(result.check.verdict).toBe("ok");

@@ -1,7 +1,11 @@
 import { describe, expect, test } from "bun:test";
-import { differences, explained } from "../../../src/verify/chaos/final.ts";
-import { failedAndSeen, lostPuts } from "../../../src/verify/chaos/judge.ts";
+import { realRuntime } from "../../../src/adapters/runtime/runtime.ts";
+import { checksumOf } from "../../../src/core/base/checksum.ts";
+import { valueIdOf } from "../../../src/verify/chaos/contents.ts";
+import { compareAll, differences, explained } from "../../../src/verify/chaos/final.ts";
+import { failedAndSeen, Judge, lostPuts } from "../../../src/verify/chaos/judge.ts";
 import { Round } from "../../../src/verify/chaos/round.ts";
+import { Workload } from "../../../src/verify/chaos/workload.ts";
 import type { RecordedOperation } from "../../../src/verify/check/history.ts";
 
 let now = 0;
@@ -77,6 +81,40 @@ describe("at the end", () => {
     expect(explained(fate, { version: 4, valueId: "d" })).toBe(true);
     expect(explained({ ...fate, open: [null] }, null)).toBe(true);
     expect(explained({ version: null, valueId: null, open: [] }, null)).toBe(true);
+  });
+
+  test.each([
+    ["unknown", []],
+    ["fail", expect.arrayContaining([expect.stringContaining("whose put had certainly failed")])],
+  ])("a put with the outcome %s takes effect between the reads that check its file", async (outcome, violations) => {
+    const [runtime, round] = [realRuntime("quiet"), new Round("/chaos", 1, 1)];
+    const [path] = round.paths;
+    const contents = [Buffer.alloc(16, 1), Buffer.alloc(16, 2)];
+    for (const bytes of contents) round.writes(valueIdOf(bytes), checksumOf(bytes));
+    const [first, second] = contents.map((bytes) => ({ path, valueId: valueIdOf(bytes), callNs: -2, returnNs: -1 }));
+    round.record(operation({ ...first, version: 1 }));
+    round.record(operation({ ...second, outcome, ...(outcome === "unknown" && { returnNs: null }) }));
+    let current = 1;
+    const client = {
+      map: { policy: { keepVersions: 10 }, partitions: [] },
+      read: async (_, { version = 0 } = {}) => ({
+        version: { version: version || current },
+        bytes: contents[(version || current) - 1],
+      }),
+      // This read reaches the only replica that has accepted the second put, and so completes it.
+      async versions() {
+        current = 2;
+        return [{ version: 2 }, { version: 1 }];
+      },
+      list: () => Object.assign([{ path, version: current }], { incomplete: "" }),
+    };
+    const workload = new Workload({ clients: [client], runtime, directory: "/chaos", keep() {}, failed() {} });
+    workload.over.push(round);
+    const judge = new Judge(client, workload, runtime);
+    const isOver = () => true;
+    await judge.run(isOver, isOver);
+    const changes = await compareAll(client, runtime, "/chaos", judge.fates);
+    expect([...judge.result().violations, ...changes]).toEqual(violations);
   });
 
   test("anything else is reported", () => {
