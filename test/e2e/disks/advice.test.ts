@@ -44,7 +44,9 @@ slow("one directory gets three copies, then a spare disk, and then gives one up"
 
 slow.each(["d1", "d1 d2"])("a full disk of `qdfs server %s` can be drained after another is added", async (list) => {
   await using store = await AdvisedStore.create([`qdfs server ${list}`], SMALL_DISK);
-  Object.assign(store.words, { LIST: list, NODE: "dn-1" });
+  // The DataNodes start together, and are numbered as they join.
+  const { id } = (await store.machine.rows(["nodes"])).find(({ directory }) => /\/d1(\/|$)/.test(directory));
+  Object.assign(store.words, { LIST: list, NODE: id });
   await store.shell(FILL);
   await store.follow("disk-full", ["qdfs server ", "qdfs weights "]);
   await store.follow("disk-full", ["qdfs drain "]);
