@@ -123,6 +123,11 @@ export class Faults {
     return this.#departures.forgotten();
   }
 
+  /** How often the operator has drained or removed a DataNode, or cancelled a drain. That may go on after the faults. */
+  get departureSteps(): number {
+    return this.#departures.steps;
+  }
+
   /** Sets the planned quality of the links, and schedules every fault. */
   begin(): void {
     this.network.begin(this.#plan.links);

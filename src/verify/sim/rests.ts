@@ -23,6 +23,11 @@ const RETURN_MS = 20_000;
  */
 const CUT_MS = 0.001;
 
+/** A late command of the operator is the only reason for which the map may change while the cluster wakes. */
+interface Operator {
+  readonly departureSteps: number;
+}
+
 export class Rests {
   readonly #cluster: SimCluster;
   readonly #violations: Violations;
@@ -48,20 +53,20 @@ export class Rests {
   }
 
   /** Lets the cluster rest, and disturbs it in one way. Afterwards all servers run again. */
-  check(): void {
+  check(operator: Operator): void {
     const cluster = this.#cluster;
     const { nodes } = cluster.map;
     const isWhole = nodes.length === cluster.dataHosts.length && nodes.every(({ number }) => cluster.diskOfNode(number));
     if (!isWhole || this.#servers().length < cluster.dataHosts.length + 1 || !this.reach()) return;
     const hasSpareVoter = cluster.superHosts.filter(({ superNode }) => superNode).length >= 3;
-    const steps = [() => this.#wake(), () => this.#wake(), () => this.#failDataNode()];
+    const steps = [() => this.#wake(operator), () => this.#wake(operator), () => this.#failDataNode()];
     pick(hasSpareVoter ? [...steps, () => this.#failLeader()] : steps, this.#random.unit())();
   }
 
-  #wake(): void {
+  #wake(operator: Operator): void {
     const cluster = this.#cluster;
     const { runtime, cuts } = cluster;
-    const { version } = cluster.map;
+    const [{ version }, { departureSteps }] = [cluster.map, operator];
     const usedMs = runtime.clock.monotonicMs();
     const host = this.#random.unit() < 0.3 ? undefined : pick([cluster.superHost, ...this.#servers()], this.#random.unit());
     this.#trace.event(`${host?.name ?? "a client"} wakes the cluster`);
@@ -76,7 +81,8 @@ export class Rests {
     if (cluster.shape.restAfterMs === undefined && !runtime.advanceUntil(() => unwoken().length === 0, WAKING_MS))
       this.#found(`${namesOf(unwoken())} go on resting, although the cluster is in use`);
     runtime.advance(REST_PERIOD_MS);
-    if (cluster.map.version !== version) this.#found("waking has changed the map: a server was suspected, or another one leads");
+    if (cluster.map.version !== version && operator.departureSteps === departureSteps)
+      this.#found("waking has changed the map: a server was suspected, or another one leads");
   }
 
   #failDataNode(): void {

@@ -373,7 +373,7 @@ class Run {
   }
 
   #checkRest(): void {
-    if (stream(this.#plan.options.seed, "checks rest").unit() < REST_CHECK_SHARE) this.#rests.check();
+    if (stream(this.#plan.options.seed, "checks rest").unit() < REST_CHECK_SHARE) this.#rests.check(this.#faults);
   }
 
   /**
