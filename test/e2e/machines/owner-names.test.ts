@@ -85,6 +85,9 @@ test.if(WITH_MACHINES)("a restart logs no failed heartbeats, and a disk is repla
   renameSync(join(machine.disks, "data3"), join(machine.disks, "data2"));
   mkdirSync(join(machine.disks, "data3"));
   await machine.start(list).ready;
+  // The server is ready before the leader has heard both DataNodes, and knows the new place of the moved one.
+  const isHeard = (node) => node.id !== id && node.state === "up" && /data[12]$/.test(node.directory);
+  await until(async () => (await machine.rows(["nodes"]).catch(() => [])).filter(isHeard).length === 2, "two disks serve");
   const awaited = `${network.mount}/data3`;
   expect(await machine.ok(["status"])).toMatch(new RegExp(`^${id} .* ${awaited} `, "m"));
   expect((await machine.run(["doctor"])).stdout.toString()).toMatch(new RegExp(`^${id} +\\S+:${awaited} `, "m"));
@@ -93,6 +96,6 @@ test.if(WITH_MACHINES)("a restart logs no failed heartbeats, and a disk is repla
   expect(await machine.ok(["scrub", "--show", "--node", running])).toContain(`${network.mount}/data1`);
   await machine.ok(["ls", "/", "--node", running]);
   const { stdout, stderr } = await machine.run(["replace", relative("/", awaited)]);
-  expect(stdout.toString()).toStartWith(`${id} was replaced by dn-4`);
+  expect(stdout.toString(), stderr).toStartWith(`${id} was replaced by dn-4`);
   expect(stderr.split("\n").length).toBeLessThanOrEqual(SCREEN_LINES);
 });
