@@ -44,6 +44,11 @@ test.each([
   ["a chunk has too few shards", { 2: { lacksShards: true } }, [503, 503]],
   ["a chunk has too few shards without a fourth one", { 2: { lacksShards: true, outOfReach: [4] } }, [503, 503]],
   ["one has counted the shards before another had started", { 2: { lacksShards: true, outOfReach: [3, 4] } }, [200, 200]],
+  [
+    "one lacks shards, and has long not reached another",
+    { 2: { lacksShards: true, outOfReach: [3], unreached: [3] } },
+    [503, 503],
+  ],
 ])("cluster and cluster/read are true when all DataNodes answer, but %s", async (_, said, statuses) => {
   const health = healthWith([majority], [1, 2, 3], undefined, said);
   const answers = ["cluster", "cluster/read"].map((route) => health.answer("GET", `/minio/health/${route}`, undefined));

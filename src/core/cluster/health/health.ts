@@ -81,12 +81,12 @@ export function brokenLinks(
 
 /**
  * Whether a `live` DataNode knows of a chunk that has too few shards within reach. Its finding is outdated if it has missed a
- * DataNode that is live, as happens when they start one after another.
+ * live DataNode only for a moment, as happens when they start one after another.
  */
 export function lacksShards({ health }: ObservedMap, live: ReadonlySet<NodeNumber>): boolean {
   return [...live].some((node) => {
     const own = health?.get(node);
-    return own?.lacksShards && !own.outOfReach?.some((missed) => live.has(missed));
+    return own?.lacksShards && !own.outOfReach?.some((missed) => live.has(missed) && !own.unreached.includes(missed));
   });
 }
 
