@@ -16,7 +16,7 @@ import { headAlone, keptVersion } from "../../core/register/head.ts";
 import { headCodec } from "../../core/wire/codec.ts";
 import { failureAnswer } from "../../core/wire/failure.ts";
 import { type Accept, type AnswerBody, type Fetch, type Prepare, type Read, Want } from "../../core/wire/generated/messages.ts";
-import { currentSizeBytes } from "../../core/wire/head-summary.ts";
+import { currentSizeBytes, operationsNamed } from "../../core/wire/head-summary.ts";
 import {
   type AcceptedValue,
   type CommitBatch,
@@ -189,7 +189,7 @@ export class Executor {
     this.#requireCurrentConfiguration(path, configuration);
     const accepted = this.#view(path, batch);
     // Store the bytes only if the head still names their version. Otherwise nothing would ever delete them.
-    if (!isAbsent(accepted.ballot) && this.#trimmer.names(path, accepted.head, operationId)) {
+    if (!isAbsent(accepted.ballot) && operationsNamed(accepted.head).includes(operationId)) {
       batch.contents.push(content);
       batch.staged.set(path, accepted); // marks the file as being written
     }

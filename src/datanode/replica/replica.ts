@@ -100,7 +100,7 @@ export class Replica {
 
   /**
    * Replaces the bytes of a version: damaged or missing ones, or whole ones by a shard. Resolves when they are durable, or when
-   * the accepted head does not name the version.
+   * the accepted head does not name the version. Rejects if that head is damaged.
    */
   fill(filling: ContentRefill): Promise<void> {
     return this.#durable((reply) => ({ kind: "fill", request: filling, reply }));

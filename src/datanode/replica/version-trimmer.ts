@@ -85,11 +85,6 @@ export class VersionTrimmer {
     }
   }
 
-  /** Whether a head names the version that an operation made. False if the head cannot be read. */
-  names(path: Path, head: Uint8Array, operationId: string): boolean {
-    return this.#kept(path, head)?.includes(operationId) ?? false;
-  }
-
   /** The operations whose bytes must be kept. Undefined if the head is damaged; then all are kept. */
   #kept(path: Path, head: Uint8Array): string[] | undefined {
     try {

@@ -15,6 +15,7 @@ import { sameBallot } from "../../core/register/ballot.ts";
 import { isInline } from "../../core/register/head.ts";
 import { versionsOf } from "../../core/register/holdings.ts";
 import { descriptionIn } from "../../core/register/part.ts";
+import { decodeHeld } from "../../core/register/reader.ts";
 import { readableHead } from "../../core/wire/codec.ts";
 import type { ClusterMap, Configuration, Version, WantedPiece } from "../../core/wire/generated/messages.ts";
 import { operationsNamed } from "../../core/wire/head-summary.ts";
@@ -83,8 +84,9 @@ export class ThinBatch {
   #add(row: Row): void {
     const { checks, maps, peers, replica } = this.#parts;
     const { path, sequence } = row;
+    if (maps.numberOf(path) === undefined) return;
     const version = readableHead(row.head)?.current ?? this.#versionOfDamaged(row);
-    if (version === undefined || !mayBeThin(maps.map, path, version) || maps.numberOf(path) === undefined) return;
+    if (version === undefined || !mayBeThin(maps.map, path, version)) return;
     const { ballot, head } = replica.accepted(path);
     const { sizeBytes, checksum, operation } = version;
     if (!operationsNamed(head).includes(operation.random)) return;
@@ -110,11 +112,12 @@ export class ThinBatch {
 
   /**
    * Only the next scrub rewrites a damaged head in an older version's row. Until then, the file's head says what the row holds.
+   * @throws QdfsError CORRUPT if that head is damaged, too. The row is tried again, as a new version may replace it unrepaired.
    */
   #versionOfDamaged({ path, sequence }: Row): Version | undefined {
     const { replica, store } = this.#parts;
-    const head = readableHead(replica.accepted(path).head);
-    return head && versionsOf(head).find(({ operation }) => store.sequenceOf(path, operation.random) === sequence);
+    const head = decodeHeld(replica.accepted(path).head);
+    return versionsOf(head).find(({ operation }) => store.sequenceOf(path, operation.random) === sequence);
   }
 
   async run(): Promise<void> {
