@@ -270,9 +270,9 @@ export interface NodeStore {
   reportDamage(part: DamagedPart, why: string): void;
   /**
    * Does a bounded step of a check of the whole database, which updates `damage` and repairs what it can. `begins` starts a new
-   * check. Returns whether more is left. Call it only between commits. A store in memory needs none.
+   * check. Returns whether more is left. Call it only between commits.
    */
-  checkStep?(begins: boolean): boolean;
+  checkStep(begins: boolean): boolean;
   /**
    * A hint that `register` will be called, or `current` if `withContent` is true. Resolves when that call will probably not wait
    * for the disk. Returns undefined if there is nothing to wait for. Never fails.

@@ -350,6 +350,14 @@ describe("a replica that is being repaired", () => {
     expect(store.rows.contents("/a")).toEqual([value.random]);
   });
 
+  test("refuses bytes while its head is damaged, so that nobody takes them for stored", async () => {
+    const { replica, runtime, store } = new Bench();
+    await runtime.until(replica.learn({ ...repair, content: null }), 1_000);
+    store.rows.damageHead("/a");
+    await expect(runtime.until(replica.fill({ ...repair, operationId: value.random }), 1_000)).rejects.toThrow("not a Head");
+    expect(store.rows.contents("/a")).toEqual([]);
+  });
+
   test("does not report bytes as missing while it commits them", () => {
     const bench = new Bench();
     bench.ask({ accept: value });

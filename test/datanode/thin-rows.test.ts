@@ -128,7 +128,7 @@ test("no row is thinned while a replica does not answer the check", async () => 
   expect(forms([1, 2, 3])).toEqual([1, 1, 1]);
 });
 
-test("an older version is thinned although the head in its row is damaged", async () => {
+test("the scrub restores the damaged head of an older version's row, which is thinned then", async () => {
   await start();
   await put();
   cluster.runtime.advance(100);
@@ -136,37 +136,11 @@ test("an older version is thinned although the head in its row is damaged", asyn
   const { head, operationId } = rowOf(1);
   expect(store.rows.damageHead("/f")).toBe(true);
   await put(BYTES.toReversed());
-  expectBecomes(2);
-  expect(piecesNeeded(store.content("/f", operationId), headCodec.decode(head).current)).toBe(2);
-  expect(await read({ version: 1 })).toEqual(BYTES);
-});
-
-test.each([
-  ["before the row is due", () => undefined],
-  [
-    "while the other replicas are asked",
-    () => {
-      const { checks } = cluster.member(2).node.repairs.thinner;
-      const answer = spyOn(checks, "answer");
-      cluster.runtime.advanceUntil(() => answer.mock.calls.length > 0, 10_000);
-    },
-  ],
-])("a row is thinned if its head is damaged %s, and a new version comes before the repair", async (_when, wait) => {
-  await start();
-  const { store } = cluster.disk(1);
-  spyOn(cluster.member(1).node.repairs.files, "suspect").mockReturnValue();
-  await put();
-  cluster.runtime.advance(100);
-  const { head, operationId } = rowOf(1);
-  wait();
-  expect(forms([1])).toEqual([1]);
-  expect(store.rows.damageHead("/f")).toBe(true);
-  cluster.runtime.advance(5_000);
-  await put(BYTES.toReversed());
-  expectBecomes(2);
   const form = () => piecesNeeded(store.content("/f", operationId), headCodec.decode(head).current);
   cluster.runtime.advanceUntil(() => form() === 2, 30_000);
   expect(form()).toBe(2);
+  expect(headCodec.decode(store.rows.find("/f", operationId).head).current.version).toBe(1);
+  expect(await read({ version: 1 })).toEqual(BYTES);
 });
 
 test("the only intact copy is not thinned", async () => {

@@ -294,7 +294,7 @@ export class Scrub {
     const begins = this.#checkedPass !== state.pass;
     this.#checkedPass = state.pass;
     state.isChecked = !(await replica
-      .readBetweenCommits(() => store.checkStep?.(begins))
+      .readBetweenCommits(() => store.checkStep(begins))
       .catch((error) => this.#skip(state, error)));
   }
 
@@ -306,7 +306,7 @@ export class Scrub {
 
   /** Verifies the next batch of rows, chunks or shards. Returns true when the current phase has reached its end. */
   async #read(state: ScrubState): Promise<boolean> {
-    if (state.isChecked !== true && this.#parts.store.checkStep !== undefined) {
+    if (state.isChecked !== true) {
       await this.#checkDatabase(state);
       return false;
     }

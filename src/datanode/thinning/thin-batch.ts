@@ -13,9 +13,7 @@ import { isRowShardOf, ROW_PLACES, rowShardOf } from "../../core/erasure/row-sha
 import { CONTROL_CALL_MS, MIB, PIECES_ASKED_MAX } from "../../core/limits.ts";
 import { sameBallot } from "../../core/register/ballot.ts";
 import { isInline } from "../../core/register/head.ts";
-import { versionsOf } from "../../core/register/holdings.ts";
 import { descriptionIn } from "../../core/register/part.ts";
-import { decodeHeld } from "../../core/register/reader.ts";
 import { readableHead } from "../../core/wire/codec.ts";
 import type { ClusterMap, Configuration, Version, WantedPiece } from "../../core/wire/generated/messages.ts";
 import { operationsNamed } from "../../core/wire/head-summary.ts";
@@ -84,9 +82,8 @@ export class ThinBatch {
   #add(row: Row): void {
     const { checks, maps, peers, replica } = this.#parts;
     const { path, sequence } = row;
-    if (maps.numberOf(path) === undefined) return;
-    const version = readableHead(row.head)?.current ?? this.#versionOfDamaged(row);
-    if (version === undefined || !mayBeThin(maps.map, path, version)) return;
+    const version = readableHead(row.head)?.current; // the scrub names a row again when its damaged head is restored
+    if (version === undefined || !mayBeThin(maps.map, path, version) || maps.numberOf(path) === undefined) return;
     const { ballot, head } = replica.accepted(path);
     const { sizeBytes, checksum, operation } = version;
     if (!operationsNamed(head).includes(operation.random)) return;
@@ -108,16 +105,6 @@ export class ThinBatch {
     if (!isRowShardOf(shard, piece.bytes, version))
       throw new QdfsError("CORRUPT", "a wrong shard was computed, and was not stored; test the memory of this machine");
     this.#steps.push({ ...step, shard });
-  }
-
-  /**
-   * Only the next scrub rewrites a damaged head in an older version's row. Until then, the file's head says what the row holds.
-   * @throws QdfsError CORRUPT if that head is damaged, too. The row is tried again, as a new version may replace it unrepaired.
-   */
-  #versionOfDamaged({ path, sequence }: Row): Version | undefined {
-    const { replica, store } = this.#parts;
-    const head = decodeHeld(replica.accepted(path).head);
-    return versionsOf(head).find(({ operation }) => store.sequenceOf(path, operation.random) === sequence);
   }
 
   async run(): Promise<void> {

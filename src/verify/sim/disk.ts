@@ -88,6 +88,7 @@ export function storeOf(disk: Disk, proc: SimProcess): NodeStore {
   return {
     damage: () => store.damage(),
     reportDamage: (part, why) => store.reportDamage(part, why),
+    checkStep: (begins) => !proc.over && store.checkStep(begins),
     prefetch: () => {
       if (disk.prefetchMsMax === 0 || proc.random.unit() < 0.5) return undefined;
       return new Promise((resolve) => proc.timers.after(proc.random.unit() * disk.prefetchMsMax, resolve));

@@ -3,10 +3,8 @@
  * structure of the other tables. The generators here do a bounded step at a time, and commits may happen between two steps.
  */
 import { BEFORE_ALL_ROWS, DAMAGED_HEAD, type DamagedPart } from "../../../core/datanode-ports.ts";
-import { headAlone } from "../../../core/register/head.ts";
-import { versionsOf } from "../../../core/register/holdings.ts";
 import { takePage } from "../../../core/store-page.ts";
-import { headCodec, readableHead } from "../../../core/wire/codec.ts";
+import { earlierHead } from "../earlier-head.ts";
 import { type Database, damaged, type SqlValue } from "../sqlite/sqlite.ts";
 import type { NodeTables } from "./node-commit.ts";
 import { areIntact, pathSum } from "./row-sums.ts";
@@ -104,7 +102,7 @@ export class DatabaseCheck {
     return reached;
   }
 
-  /** The head of an earlier row only describes that row's version, so it can be restored from the accepted value. */
+  /** Restores the head of an earlier row. That of the accepted value must come from other replicas. */
   #damagedHead(row: VerifiedRow): void {
     const { database, tables, tryWrite } = this.#store;
     const { damage, index, rows, sql, sums } = tables;
@@ -113,10 +111,8 @@ export class DatabaseCheck {
       rows.noteHead(row);
       return;
     }
-    const accepted = readableHead(rows.indexed(row.path, newest, "head")?.head ?? DAMAGED_HEAD);
-    const version = accepted && versionsOf(accepted).find(({ operation }) => operation.random === row.operationId);
-    if (version === undefined) return;
-    const head = headCodec.encode(headAlone(version));
+    const head = earlierHead(rows.indexed(row.path, newest, "head")?.head ?? DAMAGED_HEAD, row.operationId);
+    if (head === undefined) return;
     sums.forget(row.sequence);
     if (tryWrite(() => database.transaction(() => sql.rewriteHead.run(head, row.sequence), 2 * database.pageBytes)))
       sums.add(summedRow({ ...row, head }));

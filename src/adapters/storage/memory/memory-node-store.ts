@@ -230,6 +230,11 @@ export class MemoryNodeStore implements NodeStore {
     return [...heads, ...this.#reported.values()];
   }
 
+  checkStep(): boolean {
+    this.rows.restoreHeads();
+    return false;
+  }
+
   reportDamage(part: DamagedPart, why: string): void {
     this.#reported.set(part, { part, why });
   }

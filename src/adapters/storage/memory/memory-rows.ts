@@ -5,6 +5,7 @@ import { DAMAGED_HEAD, type StoredChange, type VersionBytes } from "../../../cor
 import { ABSENT, compareBallots, sameBallot } from "../../../core/register/ballot.ts";
 import type { Ballot } from "../../../core/wire/generated/messages.ts";
 import type { NewRow, RowTransaction } from "../commit-rules.ts";
+import { earlierHead } from "../earlier-head.ts";
 import { JournaledMap } from "../journaled-map.ts";
 
 export interface MemoryRow extends NewRow {
@@ -168,6 +169,15 @@ export class MemoryRows implements RowTransaction<MemoryRow> {
   /** A file whose accepted value still has a damaged head. */
   damagedPath(): Path | undefined {
     return this.#damaged.values().find((path) => this.accepted(path)?.head === DAMAGED_HEAD);
+  }
+
+  /** Restores the damaged heads of earlier rows. */
+  restoreHeads(): void {
+    for (const path of this.#damaged) {
+      const accepted = this.accepted(path)?.head ?? DAMAGED_HEAD;
+      for (const row of this.of(path))
+        if (row.head === DAMAGED_HEAD) row.head = earlierHead(accepted, row.operationId) ?? DAMAGED_HEAD;
+    }
   }
 
   /** Removes all rows of the last accept, as if it had never happened. The value before it shows again, if there is one. */
