@@ -45,6 +45,7 @@ test.each([1, 0.25])("the scrub of an idle disk of 8 TiB rests, and keeps its pe
     shardUsage: () => ({ shards: 0 }),
     chunksAfter: () => [],
     damage: () => [],
+    checkStep: () => false,
     rowsAfter: (after: number) => {
       access();
       return after >= rows ? [] : [{ sequence: Math.max(0, after) + 1, head: { length: rowBytes } }];
@@ -56,7 +57,7 @@ test.each([1, 0.25])("the scrub of an idle disk of 8 TiB rests, and keeps its pe
     store,
     workers,
     periodMs: SCRUB_PERIOD_MS,
-    replica: { write: access, readBetweenCommits: (read: () => unknown) => read() },
+    replica: { write: access, readBetweenCommits: async (read: () => unknown) => read() },
     maps: { numberOf: () => undefined },
     fileRepair: { hasRoom: true },
     alarms: { clear: () => {} },
