@@ -62,12 +62,12 @@ function playSeed(seed: number): void {
 if (QDFS_VARIANT !== undefined) playSeed(Number(QDFS_VARIANT));
 else {
   for (let at = 0; LONG && at < VARIANTS; at++) playSeed(SEED + at);
-  for (const [name, variant] of Object.entries(USUAL)) test.concurrent.if(LONG)(name, () => play(variant));
+  for (const [name, variant] of Object.entries(USUAL)) test.if(LONG)(name, () => play(variant));
 }
 
 const ENDINGS = ["was stopped", "was killed", "has lost its marks"];
 
-test.concurrent.if(LONG).each(ENDINGS.flatMap((ending) => ["untouched", "settled"].map((file) => [ending, file])))(
+test.if(LONG).each(ENDINGS.flatMap((ending) => ["untouched", "settled"].map((file) => [ending, file])))(
   "an older disk is refused by a SuperNode that was away, however much it has written meanwhile (its peer %s, the file is %s)",
   async (ending, file) => {
     await using cluster = await startCluster();
