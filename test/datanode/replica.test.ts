@@ -354,7 +354,7 @@ describe("a replica that is being repaired", () => {
     const { replica, runtime, store } = new Bench();
     await runtime.until(replica.learn({ ...repair, content: null }), 1_000);
     store.rows.damageHead("/a");
-    await expect(runtime.until(replica.fill({ ...repair, operationId: value.random }), 1_000)).rejects.toThrow("not a Head");
+    expect(await codeFrom(runtime.until(replica.fill({ ...repair, operationId: value.random }), 1_000))).toBe("CORRUPT");
     expect(store.rows.contents("/a")).toEqual([]);
   });
 
