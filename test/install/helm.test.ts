@@ -338,7 +338,7 @@ describe.if(LONG)("the Helm chart", () => {
       await expectServes();
       const [{ url }] = await placesOf("");
       const anonymous = (path: string) => network.run(`curl -s --noproxy '*' -o /dev/null -w '%{http_code}' ${url}${path}`);
-      expect([await anonymous("site/etc/passwd"), await anonymous("photos/first/etc/passwd")]).toEqual(["200", "403"]);
+      expect([await anonymous("site/bin/bash"), await anonymous("photos/first/bin/bash")]).toEqual(["200", "403"]);
       await expect(qdfs(`ls / --supernode 127.0.0.1:7000`)).rejects.toThrow("token");
       expect(new Set((await status()).nodes.map(({ hostId }) => hostId)).size).toBe(3);
       await untilThree();

@@ -77,8 +77,11 @@ export async function eventually<Result>(attempt: () => Promise<Result>): Promis
   }
 }
 
-/** Real files of every size: a text that is stored with its head, and a program that is stored in chunks. */
-export const REAL_FILES = ["/etc/passwd", "/bin/bash"];
+/**
+ * Real files of every size: a text that is stored with its head, and a program that is stored in chunks. Unlike /etc/passwd,
+ * they stay the same while other tests install packages.
+ */
+export const REAL_FILES = ["/etc/bash.bashrc", "/bin/bash"];
 
 export const put = (qdfs: string) => REAL_FILES.map((file) => `${qdfs} put ${file} /real${file} --wait 2m`).join("\n");
 export const get = (qdfs: string) =>
