@@ -145,7 +145,8 @@ withDisks(3, "two of three disks are replaced at once, but only if the loss is a
   await store.insertNew(2);
   expect(await refused(machine, ["replace", ...names])).toContain("--accept-loss");
   await machine.ok(["replace", ...names, "--accept-loss"]);
-  expect(await store.superNodeDirectories()).toEqual(USUAL);
+  // The first SuperNode goes to the new disk whose DataNode serves first.
+  expect([USUAL, ["data1/super.2", "data2/super", USUAL[2]]]).toContainEqual(await store.superNodeDirectories());
   await store.untilWhole(3);
   await store.expectReadable();
 });
