@@ -3,6 +3,7 @@
  * checked have not changed.
  */
 
+import { poll } from "../../client/admin/replace.ts";
 import { sleep } from "../../core/base/concurrency/sleep.ts";
 import { codeOf, isOperatingFailure, messageOf } from "../../core/base/errors.ts";
 import type { Path } from "../../core/base/ids.ts";
@@ -53,9 +54,11 @@ export async function badCopies(client: ChaosClient, runtime: Runtime, timeoutMs
 /** Runs one scrub pass on one node. Returns what it found, in words. */
 async function scrubbed(client: ChaosClient, runtime: Runtime, node: number, timeoutMs: number): Promise<string | undefined> {
   const untilMs = runtime.clock.monotonicMs() + timeoutMs;
-  const { pass } = await client.scrub(node, { start: true });
+  // Like `qdfs scrub`, this asks a busy DataNode again. One that stays silent fails the check at the same deadline.
+  const ask = (start: boolean) => poll({ runtime }, untilMs - runtime.clock.monotonicMs(), () => client.scrub(node, { start }));
+  const { pass } = await ask(true);
   for (;;) {
-    const { node: name, running, pass: now, untried, found, unrepaired, findings } = await client.scrub(node);
+    const { node: name, running, pass: now, untried, found, unrepaired, findings } = await ask(false);
     const example = findings.find(({ repaired }) => !repaired) ?? findings[0];
     const words = `${name} has ${unrepaired} bad or missing copies, and found ${found}: ${example?.what} ${example?.name} of ${example?.path}: ${example?.why}`;
     if (now >= pass && !running && untried === 0 && unrepaired === 0) return found === 0 ? undefined : words;
