@@ -124,11 +124,11 @@ describe("heads", () => {
       );
       const summary = valueOr(
         outcomeOf(() => summarizeHead(bytes)),
-        "BAD_REQUEST",
+        "CORRUPT",
       );
       valueOr(
         outcomeOf(() => operationsNamed(bytes)),
-        "BAD_REQUEST",
+        "CORRUPT",
       );
       if (value === undefined) return;
       const mutate = { path: "/a", operation: { stamp: 2 ** 52, random: "0".repeat(16) }, attempt: 1, budgetMs: 1, ack: 0 };

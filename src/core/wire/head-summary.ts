@@ -77,7 +77,7 @@ const OPERATION = { RANDOM: 2 } as const;
 const ENTRY = { KEY: 1, VALUE: 2 } as const;
 const extentCodec = codecOf("Extent");
 
-/** @throws QdfsError BAD_REQUEST if the bytes are not a head */
+/** @throws QdfsError CORRUPT if the bytes are not a head */
 export function summarizeHead(bytes: Uint8Array): HeadSummary {
   return reading(bytes, readHead);
 }
@@ -85,7 +85,7 @@ export function summarizeHead(bytes: Uint8Array): HeadSummary {
 /**
  * The operations (`random`) that created the versions in a head, the current one first. When the head is known to be
  * chosen, a replica keeps the inline bytes of these operations only (P23).
- * @throws QdfsError BAD_REQUEST if the bytes are not a head
+ * @throws QdfsError CORRUPT if the bytes are not a head
  */
 export function operationsNamed(bytes: Uint8Array, most = Number.POSITIVE_INFINITY): string[] {
   return reading(bytes, (reader) => {
@@ -98,7 +98,7 @@ export function operationsNamed(bytes: Uint8Array, most = Number.POSITIVE_INFINI
   });
 }
 
-/** The size of a head's current version, or 0. @throws QdfsError BAD_REQUEST if the bytes are not a head */
+/** The size of a head's current version, or 0. @throws QdfsError CORRUPT if the bytes are not a head */
 export function currentSizeBytes(bytes: Uint8Array): number {
   return reading(bytes, (reader) => {
     for (const end = nextVersion(reader) ?? 0; reader.pos < end;) {
@@ -110,7 +110,7 @@ export function currentSizeBytes(bytes: Uint8Array): number {
   });
 }
 
-/** Number of versions in a head. @throws QdfsError BAD_REQUEST if the bytes are not a head */
+/** Number of versions in a head. @throws QdfsError CORRUPT if the bytes are not a head */
 export function versionsNamed(bytes: Uint8Array): number {
   return reading(bytes, (reader) => {
     let count = 0;
@@ -126,7 +126,7 @@ function reading<T>(bytes: Uint8Array, read: (reader: StrictReader) => T): T {
   try {
     return read(new StrictReader(bytes));
   } catch (error) {
-    throw new QdfsError("BAD_REQUEST", `not a Head message: ${messageOf(error)}`);
+    throw new QdfsError("CORRUPT", `a head is damaged: ${messageOf(error)}`);
   }
 }
 

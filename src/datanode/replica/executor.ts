@@ -13,11 +13,10 @@ import { broughtBy } from "../../core/register/combined.ts";
 import type { BallotCounter } from "../../core/register/counter.ts";
 import { Erasures } from "../../core/register/erased.ts";
 import { headAlone, keptVersion } from "../../core/register/head.ts";
-import { decodeHeld } from "../../core/register/reader.ts";
 import { headCodec } from "../../core/wire/codec.ts";
 import { failureAnswer } from "../../core/wire/failure.ts";
 import { type Accept, type AnswerBody, type Fetch, type Prepare, type Read, Want } from "../../core/wire/generated/messages.ts";
-import { currentSizeBytes } from "../../core/wire/head-summary.ts";
+import { currentSizeBytes, operationsNamed } from "../../core/wire/head-summary.ts";
 import {
   type AcceptedValue,
   type CommitBatch,
@@ -190,8 +189,7 @@ export class Executor {
     this.#requireCurrentConfiguration(path, configuration);
     const accepted = this.#view(path, batch);
     // Store the bytes only if the head still names their version. Otherwise nothing would ever delete them.
-    const head = isAbsent(accepted.ballot) ? undefined : decodeHeld(accepted.head);
-    if (head && [head.current, ...head.history].some(({ operation }) => operation.random === operationId)) {
+    if (!isAbsent(accepted.ballot) && operationsNamed(accepted.head).includes(operationId)) {
       batch.contents.push(content);
       batch.staged.set(path, accepted); // marks the file as being written
     }

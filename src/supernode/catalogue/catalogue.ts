@@ -282,7 +282,7 @@ export class Catalogue {
     try {
       return listedFile(path, partition, ballot, summarizeHead(head));
     } catch (error) {
-      if (codeOf(error) !== "BAD_REQUEST") throw error;
+      if (codeOf(error) !== "CORRUPT") throw error;
       this.#runtime.log.warn("ignored the unreadable head of a change", { path, ballot: formatBallot(ballot), error });
       return undefined;
     }

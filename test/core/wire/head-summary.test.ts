@@ -127,7 +127,7 @@ describe("the summary of a head", () => {
         try {
           summarizeHead(garbage);
         } catch (error) {
-          expect(codeOf(error)).toBe("BAD_REQUEST");
+          expect(codeOf(error)).toBe("CORRUPT");
         }
       }),
     );
