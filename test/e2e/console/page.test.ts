@@ -102,6 +102,23 @@ describe.if(BROWSER !== undefined)("the page", () => {
     expect(browser.complaints).toEqual([]);
   });
 
+  test.if(LONG)("takes a shortcut that is pressed the moment the views appear", async () => {
+    const page = await browser.open(cluster.supernode.ready.http);
+    await page.addInitScript(() => {
+      const observer = new MutationObserver(() => {
+        if (document.querySelector("nav") === null) return;
+        observer.disconnect();
+        for (const key of "gq") dispatchEvent(new KeyboardEvent("keydown", { key }));
+      });
+      observer.observe(document, { childList: true, subtree: true });
+    });
+    await page.reload();
+    await page.locator("nav").first().waitFor();
+    expect(await page.evaluate("location.hash")).toBe("#/quorum");
+    await page.getByRole("heading", { name: "Quorum" }).waitFor();
+    await page.context().close();
+  });
+
   test.if(LONG)("can be used with the keyboard alone, with keys for each view", async () => {
     for (const name of ["a", "b"]) await putText(cluster, `/keys/${name}`, name);
     const page = await browser.open(cluster.supernode.ready.http);
@@ -155,7 +172,11 @@ describe.if(BROWSER !== undefined)("the page", () => {
     await page.goto(page.url().replace(/#.*/, "#/nodes/dn-1"));
     await page.getByRole("row", { name: /^dn-2 .* ms$/ }).waitFor();
     await page.keyboard.type("gq");
-    await page.getByText("Durable after").waitFor();
+    // The estimate needs writes of the last minute from every coordinator, and the path chooses the coordinator.
+    await until(async () => {
+      await putText(cluster, `/spread/${crypto.randomUUID()}`, "so each DataNode measures");
+      return await page.getByText("Durable after").isVisible();
+    }, "the estimate of a write");
     await page.getByRole("button", { name: "read-optimized" }).click();
     await page.getByText("qdfs quorum set n=3,w=3,r=1").waitFor();
     await page.context().close();

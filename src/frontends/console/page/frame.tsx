@@ -190,7 +190,8 @@ function findFile(): void {
 }
 
 function useKeys(views: readonly View[], showKeys: () => void): void {
-  useEffect(() => {
+  // An ordinary effect runs only after the page is painted, and keys that are pressed until then would be lost.
+  useLayoutEffect(() => {
     let isGoing = false;
     const pressed = ({ key, target, ctrlKey, metaKey, altKey }: KeyboardEvent): void => {
       if (ctrlKey || metaKey || altKey || (target instanceof Element && target.matches("input, select, textarea"))) return;

@@ -96,7 +96,7 @@ function placeOf(view: string, rest: readonly string[]): string {
 function useRoute(): readonly string[] {
   const parts = (): readonly string[] => location.hash.slice(2).split("/").map(decoded);
   const [route, go] = useState(parts);
-  useEffect(() => {
+  useLayoutEffect(() => {
     const changed = (): void => go(parts());
     addEventListener("hashchange", changed);
     return () => removeEventListener("hashchange", changed);

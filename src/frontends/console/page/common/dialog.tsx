@@ -1,6 +1,6 @@
 /** Modal dialogs, and the confirmation that precedes a destructive action. */
 import type { ComponentChildren } from "preact";
-import { useEffect, useId, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { reasonOf } from "./server.ts";
 import { Signal, useSignal } from "./signal.ts";
 
@@ -110,7 +110,7 @@ function setAsked(question: OpenQuestion | undefined): void {
  */
 export function AskedConfirmation() {
   useSignal(askedChanged);
-  useEffect(() => {
+  useLayoutEffect(() => {
     const close = (): void => setAsked(undefined);
     addEventListener("hashchange", close);
     return () => removeEventListener("hashchange", close);

@@ -1,5 +1,5 @@
 /** Shows the queue of uploads, and lets users choose or drop files and folders. */
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { sumBy } from "../../../../core/base/arithmetic.ts";
 import { formatCount, formatFiles, formatSize } from "../../../../core/base/units.ts";
 import { Gauge } from "../common/parts.tsx";
@@ -177,7 +177,7 @@ export function useDrop(onDrop: (files: Promise<readonly ChosenFile[]>) => void)
   const [isOver, setOver] = useState(false);
   const drop = useRef(onDrop);
   drop.current = onDrop;
-  useEffect(() => {
+  useLayoutEffect(() => {
     const handle = (event: DragEvent): void => {
       if (!event.dataTransfer?.types.includes("Files")) return;
       event.preventDefault();
